@@ -85,7 +85,8 @@ static inline void *arena_grow(arena *a, void *p, uint32_t n, size_t size)
     void *fresh = arena_alloc(a, (n ? 2 * (size_t)n : 1) * size);
     return n ? memcpy(fresh, p, n * size) : fresh;
 }
-/* Grows the array p of n elements that way, and returns its new element, zeroed. */
+/* Appends a zeroed element to the array p of n elements, with arena_grow. Updates p and n, and
+ * returns the element. */
 #define array_add(a, p, n)                                                                         \
     ((p) = arena_grow((a), (p), (n), sizeof *(p)),                                                 \
      (__typeof__(p))memset(&(p)[(n)++], 0, sizeof *(p)))

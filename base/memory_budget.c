@@ -37,7 +37,8 @@ static void settle(memory_account *a)
         wake_waiters(a->budget);
 }
 
-/* A waiter that does not get the reserve claims it, unless an earlier one has. */
+/* Takes the reserve if it is free and no earlier waiter has claimed it. A waiter that does not get
+ * it claims it, unless an earlier one has. */
 static bool take_reserve(memory_account *a, int64_t turn)
 {
     memory_budget *b = a->budget;
@@ -166,8 +167,8 @@ static bool stays_below_ceiling(memory_account *a, size_t n)
     return true;
 }
 
-/* A waiter that could not use the reserve now must not keep it from the others, who may hold the
- * memory that it lacks. */
+/* A waiter that could not use the reserve now gives up its claim, because the other waiters may
+ * hold the memory that it lacks. */
 bool account_try_in_turn(memory_account *a, size_t n, int64_t turn)
 {
     const size_t cap = a->cap;

@@ -50,7 +50,8 @@ typedef struct memory_budget {
     _Atomic size_t reserve_used;
     atomic_bool reserve_taken;
     _Atomic unsigned waiting; /* requests that wait for memory now */
-    /* The turn of the first of them that needs the reserve; 0: there is none. */
+    /* The turn (account_try_in_turn) of the first waiter that needs the reserve; 0: there is
+     * none. */
     _Atomic int64_t reserve_turn;
     _Atomic size_t unsent; /* the bytes that are held for answers which clients have not read */
     /* Called after a change that may matter to the waiters (runtime/memory_line.h). */
@@ -62,15 +63,16 @@ typedef struct memory_budget {
 
 enum { SHARES_MAX = 1000, SHARE_LEVELS_MAX = 8 };
 
-/* The service level of a request (runtime/long_work.h). It is a part of the account, because that
- * follows a request into all its tasks. The other members are valid only if `level` is not 0. */
+/* The service level of a request (runtime/long_work.h). It is a part of the account, because the
+ * account follows a request into all its tasks. The other members are valid only if `level` is not
+ * 0. */
 typedef struct work_share {
     uint32_t level;  /* the same number on all nodes */
     unsigned shares; /* 1 to SHARES_MAX */
     unsigned slot;   /* 1 to SHARE_LEVELS_MAX on the coordinator, and 0 on a replica */
     int64_t began_us;
     _Atomic int64_t slowed_until_us;
-    atomic_bool is_waited_for; /* it has asked for a lock or a turn */
+    atomic_bool is_waited_for; /* it has asked for a lock or a turn, so others may wait for it */
 } work_share;
 
 typedef struct memory_account {
@@ -81,18 +83,18 @@ typedef struct memory_account {
     _Atomic size_t shared; /* the part of `held` that the shared budget counts */
     /* For a connection: `shared`, plus that of its requests. */
     _Atomic size_t shared_all;
-    _Atomic size_t unsent;           /* of a connection: its part of the budget's */
+    _Atomic size_t unsent;           /* of a connection: its bytes held for unsent answers */
     _Atomic unsigned waiting;        /* of a connection: its requests that wait for memory */
-    _Atomic unsigned waiting_writes; /* those of them that are no reads */
+    _Atomic unsigned waiting_writes; /* of a connection: the waiting requests that are not reads */
     _Atomic unsigned queued_writes;  /* of a connection: its writes that wait for their window */
-    _Atomic int64_t excused_us;      /* of a request: its waits that do not count */
+    _Atomic int64_t excused_us; /* of a request: the waiting time that its timeouts do not count */
     /* The bytes that the account was allowed to hold when the ceiling was last checked. */
     _Atomic size_t cleared;
     /* The bytes that it would have held if the last refused account_try had succeeded. */
     _Atomic size_t wanted;
     /* The part of `held` that was spent on earlier Paxos proposals, including the request's own. */
     size_t for_others;
-    _Atomic size_t cap, promised; /* values of `held`; 0: none */
+    _Atomic size_t cap, promised; /* the limit on `held`; what `held` may surely reach. 0: none */
     _Atomic unsigned extensions;
     _Atomic unsigned refs;
     atomic_bool has_reserve;
@@ -112,15 +114,15 @@ static inline memory_account *account_enter(memory_account *a)
     return outer;
 }
 
-/* Call it before the running request takes something that other requests may wait for. Its service
- * level then no longer slows it. */
+/* Stops the running request's service level from slowing it. Call it before the request takes
+ * something that other requests may wait for. */
 static inline void account_stop_slowing(void)
 {
     if (account_running && account_running->share.level)
         account_running->share.is_waited_for = true;
 }
 
-/* For how much longer its level may slow a request that has one. */
+/* Returns for how much longer a request may be slowed. The request must have a service level. */
 static inline int64_t account_slowed_for_us(const memory_account *a, int64_t now_us)
 {
     const int64_t left_us = a->share.slowed_until_us - now_us;
@@ -131,7 +133,8 @@ memory_account *account_new(memory_budget *b);
 /* NULL is fine for both. The last reference returns all that is held. unref returns NULL. */
 memory_account *account_ref(memory_account *a);
 memory_account *account_unref(memory_account *a);
-/* The request has ended: it leaves its connection, and gives its promise and the reserve back. */
+/* Ends the request: it leaves its connection, and gives back its promised memory and the
+ * reserve. */
 void account_leave(memory_account *a);
 
 /* NULL is fine for both. */
@@ -140,9 +143,10 @@ void account_release(memory_account *a, size_t n);
 /* For a buffer outside any arena: changes its charge from *charged to n. */
 void account_resize(memory_account *a, size_t *charged, size_t n);
 
-/* Notes that more or fewer of the bytes of a's connection are held for unsent answers. */
+/* Adds `change` to the bytes that a's connection holds for unsent answers. */
 void account_count_unsent(memory_account *a, int64_t change);
-/* What a request keeps from the others. */
+/* Returns the memory that a request keeps from other requests: the whole reserve if it has that,
+ * and otherwise what it holds. */
 static inline size_t account_occupied(const memory_account *a)
 {
     return a->has_reserve ? a->budget->request_max : a->held;
@@ -163,18 +167,21 @@ static inline void account_set_cap(memory_account *a, size_t cap)
 {
     atomic_store_explicit(&a->cap, cap, memory_order_relaxed);
 }
-/* Like account_try, for a read that has begun, or an answer that has arrived. Without a cap, the
- * bytes may exceed the shared part by as much again, as far as the reserve is unused. */
+/* Like account_try, but an account without a cap may overdraw the shared part: by up to that part's
+ * size, as far as the reserve is unused. It is for a read that has begun, or an answer that has
+ * arrived. */
 bool account_try_overdraft(memory_account *a, size_t n);
 /* Like account_try, but also sets the n bytes aside until account_end_promise. */
 bool account_promise(memory_account *a, size_t n);
-/* The same by account_try_overdraft, if that succeeds. A request that is larger than a connection's
- * share gets nothing, because it needs the reserve. */
+/* Like account_promise, but asks with account_try_overdraft. A request that is larger than a
+ * connection's share gets nothing, because it needs the reserve. */
 void account_promise_overdraft(memory_account *a, size_t n);
-/* The same without asking, for the little that a request needs to finish. */
+/* Like account_promise, but without any check. It is for the little that a request needs to
+ * finish. */
 void account_grant(memory_account *a, size_t n);
 void account_end_promise(memory_account *a);
-/* Adds 1 or -1 to the requests that wait for memory, in the budget and in a's connection. */
+/* Adds `change` (1 or -1) to the number of requests that wait for memory, in the budget and in a's
+ * connection. */
 void account_count_waiter(memory_account *a, int change);
 /* Extends the account's limit until account_retract, or else until the request ends. The calls
  * nest. NULL is fine for both. */
@@ -199,8 +206,9 @@ typedef struct account_mark {
 account_mark account_mark_now(const memory_account *a);
 void account_excuse_since(memory_account *a, account_mark m);
 size_t account_own(const memory_account *a);
-/* account_try for a waiter. `turn` is positive, and lower for those that came earlier; 0 is after
- * all of them. Call account_end_turn when the wait is over. */
+/* Like account_try, for a request that waits. `turn` is its place in the order of arrival:
+ * positive, and lower for earlier requests; 0 ranks last. Call account_end_turn when the wait is
+ * over. */
 bool account_try_in_turn(memory_account *a, size_t n, int64_t turn);
 void account_end_turn(memory_account *a, int64_t turn);
 /* Whether n more bytes may be allocated now. Takes the reserve if that is necessary and it is free.

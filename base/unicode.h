@@ -48,5 +48,6 @@ size_t unicode_unescape(bytes s, uint32_t *ret);
  * letters), and *ret_guessed is set; ret_guessed may be NULL. Returns the input bytes if no
  * conversion is needed, and otherwise a copy in the arena. */
 bytes unicode_of_file_verbatim(bytes text, struct arena *a, bool *ret_guessed);
-/* The same, but no-break spaces, which web pages put into text, become ordinary spaces. */
+/* Like unicode_of_file_verbatim, but no-break spaces, which web pages put into text, become
+ * ordinary spaces. */
 bytes unicode_of_file(bytes text, struct arena *a, bool *ret_guessed);

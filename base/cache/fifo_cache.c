@@ -22,7 +22,7 @@ enum {
     TICKETS = 256, /* of a shard */
     PUTS_PER_HIT = 4,
     CREDIT_MAX = 1 << 16,
-    PUTS_PER_PROBE = 8, /* without credit, one of so many is stored */
+    PUTS_PER_PROBE = 8, /* without credit, one put in this many is stored */
 };
 
 /* A slot has the count of bytes written before its record, modulo 2^48, above bits of the hash. */
@@ -51,11 +51,11 @@ typedef struct shard {
     _Atomic uint64_t written; /* bytes, counting what was skipped at the log's end */
     _Atomic size_t at;        /* of the next record */
     area small, large;
-    size_t granted;            /* how far this lap of the log may go */
+    size_t granted;            /* the offset up to which this lap of the log may write */
     size_t touched;            /* how much of the large log takes memory */
     bool is_full;              /* the log has begun a second lap */
     uint64_t appended, voided; /* records in this lap: added; replaced or removed */
-    uint64_t credit, refusals; /* of puts: earned by hits; for lack of credit */
+    uint64_t credit, refusals; /* puts that hits have earned; puts refused for lack of credit */
     uint32_t tickets[TICKETS]; /* count the changes of keys, by their tags */
 } __attribute__((aligned(64))) shard;
 
@@ -79,8 +79,8 @@ static size_t index_bytes(const area *a)
     return area_bytes(a) - a->log_bytes;
 }
 
-/* The first bytes get small pages, and the others huge ones. Returns false if the system refuses.
- */
+/* Maps an area. Its first small_page_bytes get small pages, and the rest huge pages. Returns false
+ * if the system refuses. */
 static bool area_map(area *a, size_t n_buckets, size_t small_page_bytes)
 {
     const size_t size = n_buckets * BYTES_PER_BUCKET;
@@ -105,7 +105,7 @@ static void area_release(const area *a, const uint8_t *from)
         madvise((uint8_t *)a->buckets + at, area_bytes(a) - at, MADV_DONTNEED);
 }
 
-/* Makes the shard empty, in an area whose slots are zeros. */
+/* Moves the shard to an area whose slots are zeros, which leaves it empty. */
 static void shard_enter(shard *s, const area *a)
 {
     s->in = a;
@@ -163,7 +163,8 @@ fifo_cache *fifo_cache_free(fifo_cache *c)
     return NULL;
 }
 
-/* A log whose records are soon replaced or removed would only fill more memory with them. */
+/* Whether fewer than half of this lap's records were replaced or removed. Otherwise, growing would
+ * only fill more memory with dead records. */
 static bool is_mostly_live(const shard *s)
 {
     return s->voided < s->appended / 2;
@@ -185,7 +186,8 @@ static bool shard_grow(fifo_cache *c, shard *s)
     return true;
 }
 
-/* Lets this lap of a large log go one step further, if the lender allows that. */
+/* Extends this lap of a large log by one step. Returns false if the log cannot or should not
+ * grow. */
 static bool shard_extend(const fifo_cache *c, shard *s)
 {
     const size_t end = s->granted + MIN(HUGE_PAGE_BYTES, s->small.log_bytes);
@@ -201,7 +203,7 @@ static bool shard_extend(const fifo_cache *c, shard *s)
 }
 
 /* Begins the next lap. The skipped rest of the log counts as written, so the entries there become
- * too old, and their memory can go back. */
+ * too old, and their memory can be released. */
 static void shard_wrap(const fifo_cache *c, shard *s)
 {
     s->written += s->in->log_bytes - s->at;
@@ -367,9 +369,10 @@ static void store(fifo_cache *c, place p, fifo_key key, bytes value)
                               memory_order_relaxed);
 }
 
-/* Once the log is full, puts need the credit that hits earn. So random reads of far more than fits
- * neither pay for the copies nor evict the entries that are read often. */
-static bool admits(shard *s)
+/* Whether to store a put. Once the log is full, puts need the credit that hits earn. So random
+ * reads over far more data than fits neither pay for the copies nor evict the entries that are read
+ * often. */
+static bool admits_put(shard *s)
 {
     if (!s->is_full)
         return true;
@@ -384,7 +387,7 @@ void fifo_cache_put(fifo_cache *c, fifo_key key, bytes value, uint32_t ticket)
     const place p = lock_place(c, key.hash);
     if (p.shard->tickets[p.tag % TICKETS] == ticket) {
         p.shard->tickets[p.tag % TICKETS]++;
-        store(c, p, key, admits(p.shard) ? value : BYTES_NULL);
+        store(c, p, key, admits_put(p.shard) ? value : BYTES_NULL);
     }
     pthread_mutex_unlock(&p.shard->lock);
 }

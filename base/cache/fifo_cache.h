@@ -23,18 +23,19 @@ fifo_cache *fifo_cache_new(uint64_t capacity, unsigned shards);
 fifo_cache *fifo_cache_free(fifo_cache *c); /* NULL is fine; returns NULL */
 
 typedef struct fifo_lender {
-    /* Counts more or fewer borrowed bytes, and returns the most that may be borrowed in all. It is
-     * called under the lock of a shard. */
+    /* Records a change in the borrowed bytes, and returns the most that may be borrowed in all. It
+     * is called under the lock of a shard. */
     uint64_t (*lend)(void *arg, int64_t change);
     void *arg;
 } fifo_lender;
-/* Call it before the cache is used. The lender must outlive the cache. */
+/* Lets the cache grow with the lender's memory. Call it before the cache is used. The lender must
+ * outlive the cache. */
 void fifo_cache_allow_growth(fifo_cache *c, const fifo_lender *lender);
 bool fifo_cache_has_grown(const fifo_cache *c);
 
-/* Notes that entries with at most so many bytes will never be looked up again. Once they may fill
- * half of the cache, it is emptied, and returns the memory that it has borrowed. One thread only.
- */
+/* Notes that entries with at most `bytes` in all will never be looked up again. Once they may fill
+ * half of the cache, it is emptied, and returns the memory that it has borrowed. One thread
+ * only. */
 void fifo_cache_note_dead(fifo_cache *c, uint64_t bytes);
 
 /* The caller hashes its keys. Of keys with the same hash, the cache keeps only the last. */

@@ -43,8 +43,8 @@ void cached_unref(cached *x)
         free(x);
 }
 
-/* The allocator rounds up to one of four sizes between two powers of two. A block of just over
- * 4 KiB therefore takes 5 KiB. */
+/* Returns the memory that an item takes. The allocator rounds up to one of four sizes between two
+ * powers of two, so a block of just over 4 KiB takes 5 KiB. */
 static uint64_t taken(const cached *x)
 {
     const uint64_t step = (UINT64_C(1) << (63 - __builtin_clzll(x->size | 64))) / 4;
@@ -167,9 +167,9 @@ void lru_cache_put(lru_cache *c, cached *x)
     insert(c, x, true);
 }
 
-void lru_cache_put_unused(lru_cache *c, cached *x)
+void lru_cache_put_unused(lru_cache *c, cached *item)
 {
-    insert(c, x, false);
+    insert(c, item, false);
 }
 
 void lru_cache_remove(lru_cache *c, bytes key)

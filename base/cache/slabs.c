@@ -55,8 +55,8 @@ static slab *slab_new(slabs *s)
     return b;
 }
 
-/* The system may have reclaimed an unused slab, which then reads as zeros. Its addresses would get
- * small pages from then on, so it is mapped again. */
+/* Prepares an unused slab for reuse. If the system has reclaimed it, it reads as zeros and would
+ * get small pages from then on, so it is mapped again. */
 static slab *slab_reuse(slab *b)
 {
     if (*b->at != UNUSED_MARK) {
