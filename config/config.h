@@ -74,15 +74,15 @@ typedef struct config {
     /* commitlog_archiving.properties; NULL: none */
     const char *archive_command, *restore_command;
     config_list restore_directories;
-    int64_t restore_until;        /* greatest timestamp to be replayed; INT64_MAX: any */
-    int64_t restore_until_us;     /* the same moment in microseconds; 0: none */
-    int64_t memory_bytes;         /* the node's share of the machine's, or of the cgroup's limit */
-    int64_t disk_bytes;           /* the size of the data disk; 0: unknown */
+    int64_t restore_until;    /* greatest timestamp to be replayed; INT64_MAX: any */
+    int64_t restore_until_us; /* the same moment in microseconds; 0: none */
+    int64_t memory_bytes; /* the node's share of the machine's memory, or of the cgroup's limit */
+    int64_t disk_bytes;   /* the size of the data disk; 0: unknown */
     int64_t memory_ceiling_bytes; /* see memory_budget.h; 0 from 1 GiB of memory on */
     int64_t hints_memory_bytes;   /* of hints that are not written yet */
     int64_t index_cache_bytes;    /* for filters and index pages; 0: within file_cache_size */
     int64_t hot_rows_bytes;       /* the part of file_cache_size for rows */
-    bool hot_rows_may_grow;       /* into the rest of it */
+    bool hot_rows_may_grow;       /* the rows may borrow from the rest of file_cache_size */
     int64_t memtable_base_bytes;  /* see storage_options; 0: memtable_heap_space is set */
     int64_t flush_threads;        /* at least memtable_flush_writers */
     int64_t io_threads;           /* for disk reads and syncs; at most concurrent_reads */

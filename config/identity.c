@@ -11,7 +11,7 @@ static bool is_given(const char *text)
 }
 
 /* Whether the yaml or a property has set a key below this map. */
-static bool has_keys(const config *c, const char *map)
+static bool has_key_below(const config *c, const char *map)
 {
     for (size_t i = 0; i < config_n_keys; i++)
         if (config_keys[i].type < T_MAP && c->state->row[i].set &&
@@ -20,7 +20,7 @@ static bool has_keys(const config *c, const char *map)
     return false;
 }
 
-static int missing(err_info *e, const char *key, const char *what)
+static int fail_missing(err_info *e, const char *key, const char *what)
 {
     return err_set(e, ERR_CONFIG, "%s is not set; set it to %s", key, what);
 }
@@ -36,7 +36,7 @@ static int check_servers(config *c, err_info *e)
 {
     config_where at = config_origin(c, &c->ldap_hosts);
     if (!c->ldap_hosts.n)
-        return missing(e, "ldap_options.server_host", "the directory's host names");
+        return fail_missing(e, "ldap_options.server_host", "the directory's host names");
     for (size_t i = 0; i < c->ldap_hosts.n; i++)
         if (!is_host(c->ldap_hosts.p[i]))
             return config_fail(e, &at,
@@ -48,7 +48,8 @@ static int check_servers(config *c, err_info *e)
                        "ldap_options needs either use_ssl: true (LDAPS) or use_tls: true "
                        "(StartTLS), because the node sends passwords to the directory");
     if (!is_given(c->ldap_truststore))
-        return missing(e, "ldap_options.truststore_path", "a PEM file with the directory's CA");
+        return fail_missing(e, "ldap_options.truststore_path",
+                            "a PEM file with the directory's CA");
     if (c->ldap_port == CONFIG_AUTO)
         c->ldap_port = c->ldap_use_ssl ? 636 : 389;
     return 0;
@@ -94,7 +95,7 @@ static const char *skip_filter(const char *p)
     return p && *p == ')' && (sign != '!' || operands == 1) ? p + 1 : NULL;
 }
 
-/* A single comparison needs no parentheses. */
+/* Whether the text is a valid search filter. A single comparison needs no parentheses. */
 static bool is_filter(const char *text)
 {
     const char *end = *text == '(' ? skip_filter(text) : skip_comparison(text);
@@ -128,7 +129,7 @@ static int check_search(config *c, err_info *e)
 {
     config_where at = config_origin(c, &c->ldap_search_filter);
     if (!is_given(c->ldap_search_base))
-        return missing(e, "ldap_options.user_search_base", "the entry below which people are");
+        return fail_missing(e, "ldap_options.user_search_base", "the entry below which people are");
     if (!c->ldap_search_filter || !strstr(c->ldap_search_filter, "{0}"))
         return config_fail(e, &at, "must contain {0}, which stands for the login name");
     if (!is_filter(c->ldap_search_filter))
@@ -154,9 +155,10 @@ static int check_directory(config *c, err_info *e)
 static int check_tokens(config *c, err_info *e)
 {
     if (!is_given(c->jwt_issuer))
-        return missing(e, "jwt_options.issuer", "the iss claim of the tokens");
+        return fail_missing(e, "jwt_options.issuer", "the iss claim of the tokens");
     if (!is_given(c->jwt_audience))
-        return missing(e, "jwt_options.audience", "the aud claim of the tokens for this cluster");
+        return fail_missing(e, "jwt_options.audience",
+                            "the aud claim of the tokens for this cluster");
     if (is_given(c->jwt_keys_file) == is_given(c->jwt_keys_command))
         return err_set(e, ERR_CONFIG, "jwt_options needs either keys_file or keys_command");
     return 0;
@@ -180,7 +182,8 @@ static int check_admin_certificates(config *c, err_info *e)
                        "enabled: true and require_client_auth: true or optional");
 }
 
-/* Without an authenticator they only warn, so that an operator can turn logins off with one key. */
+/* With AllowAllAuthenticator, these options cause only a warning, so that an operator can turn
+ * logins off with one key. */
 int config_check_identity(config *c, err_info *e)
 {
     static const struct {
@@ -189,7 +192,7 @@ int config_check_identity(config *c, err_info *e)
     } maps[] = {{"ldap_options", check_directory}, {"jwt_options", check_tokens}};
     int r = check_admin_certificates(c, e);
     for (size_t i = 0; i < ARRAY_LEN(maps) && r == 0; i++) {
-        if (!has_keys(c, maps[i].name))
+        if (!has_key_below(c, maps[i].name))
             continue;
         if (strcmp(c->authenticator, "AllowAllAuthenticator") == 0)
             config_warn(c, "%s has no effect with AllowAllAuthenticator", maps[i].name);

@@ -274,7 +274,8 @@ int config_choice_of(const char *choices, const char *word, const char **ret_at)
     return -1;
 }
 
-/* Where true and false are choices, their other spellings count too, such as yes and off. */
+/* Sets a key that has a list of choices. Where true and false are choices, their other spellings
+ * count too, such as yes and off. */
 static int set_choice(config *c, const config_key *k, const char *text, const config_where *w,
                       err_info *e)
 {

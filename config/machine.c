@@ -12,7 +12,8 @@
 enum { CORES_MAX = 256, CONNECTIONS_MAX = 30000, CONNECTION_BYTES = 64 << 10 };
 enum { SMALL_NODE_WORKERS = 4, FLUSH_WRITERS_MAX = 16 };
 
-/* One core replays so much within seconds after a kill, and flushes it within seconds at a stop. */
+/* The largest default sizes. One core replays this much within seconds after a kill, and flushes it
+ * within seconds at a stop. */
 #define MEMTABLES_MAX_BYTES (2048 * MIB)
 #define COMMITLOG_MAX_BYTES (1024 * MIB)
 #define SHARE_MIN_BYTES (256 * MIB)
@@ -60,8 +61,8 @@ static void set_unless_given(config *c, int64_t *setting, int64_t value)
         *setting = value;
 }
 
-/* How many times a small node's background threads and requests this node gets: once for
- * every four workers, if it has 2 GiB of memory for each. */
+/* Returns the factor by which this node gets more background threads and requests than a small
+ * node: one for every four workers, if it has 2 GiB of memory for each. */
 static int64_t scale_of(const config *c, int64_t memory)
 {
     return clamp(1, memory / (2048 * MIB), (c->worker_threads + 3) / SMALL_NODE_WORKERS);
@@ -79,9 +80,9 @@ static void derive_background_work(config *c, int64_t memory, int64_t scale)
     c->io_threads = at_most(8 * scale, c->concurrent_reads);
 }
 
-/* The memtables follow the node's share of the memory, and the commit log follows them. The log
- * grows during a flush by as much as the memtables allow, so its disk and a size that the operator
- * has given it bound them too. */
+/* Sizes the memtables by the node's share of the memory, and the commit log by the memtables. The
+ * log grows during a flush by as much as the memtables allow. So the log's disk, and any size that
+ * the operator has given the log, also limit the memtables. */
 static void derive_memtables(config *c, const config_host *h, int64_t scale)
 {
     const int64_t base = clamp(4 * MIB, c->memory_bytes / 8, scale * 128 * MIB);
@@ -102,9 +103,10 @@ static void derive_memtables(config *c, const config_host *h, int64_t scale)
     c->flush_threads = c->memtable_flush_writers + (c->memtable_heap_space_bytes > base);
 }
 
-/* With the memtables, the caches stay within a third of the node's share. The hot rows start
- * small, and borrow from the blocks when they are full. A file_cache_size that the operator has set
- * is divided in fixed parts, and also bounds the filters and index pages. */
+/* Sizes the caches so that, with the memtables, they stay within a third of the node's share of the
+ * memory. The hot rows start small, and borrow from the blocks when they are full. A
+ * file_cache_size that the operator has set is divided in fixed parts, and also bounds the filters
+ * and index pages. */
 static void derive_caches(config *c, int64_t memory, int64_t scale)
 {
     const int64_t share = c->memory_bytes;

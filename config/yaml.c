@@ -317,7 +317,8 @@ static const char *find_cause(bytes text, size_t line)
     return NULL;
 }
 
-/* libyaml notices a key without its ": " only at the next token, which may be many lines below. */
+/* Reports a syntax error with its line. libyaml notices a key without its ": " only at the next
+ * token, which may be many lines below, so the key's own line is reported. */
 static int parser_error(walk *w, const yaml_parser_t *p, bytes text)
 {
     const bool is_in_key = p->context && strcmp(p->context, "while scanning a simple key") == 0;
