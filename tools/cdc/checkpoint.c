@@ -35,7 +35,8 @@ static bool parse_item(char **rest, int64_t *list, unsigned n, int64_t most)
     return i >= 0 && (list[i] = next_number(rest, most)) >= 0;
 }
 
-/* The previous number, if there was one, was a trait. */
+/* Parses one "columns N" pair. Only the last is the hash, so the number of an earlier pair becomes
+ * a trait. */
 static bool parse_columns(char **rest, checkpoint *to)
 {
     if (to->columns && to->n_traits == TRAITS_MAX)

@@ -23,10 +23,11 @@ typedef struct checkpoint {
     int32_t ttl_s;       /* of the log at that time */
     bool owes_snapshot;  /* the table's rows are not all delivered yet */
     int64_t columns;     /* layout.history of the delivered rows; 0: from before 0.6.0 */
-    /* Their layout.traits. There are none if they are too many, or release 0.6.0 wrote it. */
+    /* layout.traits of the delivered rows. It is empty if there are too many, or if release 0.6.0
+     * wrote the checkpoint. */
     uint32_t traits[TRAITS_MAX];
     unsigned n_traits;
-    int64_t skew_ms; /* between the clocks at that time, if it was more than a second */
+    int64_t skew_ms; /* the nodes' clock skew at this checkpoint, if over a second */
     /* The copy has decimal clustering keys as they were written, because it began before release
      * 0.6.0. */
     bool has_written_decimals;

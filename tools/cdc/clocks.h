@@ -14,10 +14,10 @@ typedef struct node_clock {
 typedef struct cluster_clocks {
     node_clock slowest, fastest;
     unsigned n; /* 0: the node is older than release 0.7.0, and both clocks are its own */
-    int64_t asked_ms, answered_ms; /* the monotonic times between which they were read */
+    int64_t asked_ms, answered_ms; /* the monotonic times before and after the query */
 } cluster_clocks;
 
-/* Call it just after status_read. */
+/* Reads the slowest and the fastest clock. Call it just after status_read. */
 int clocks_read(source *s, const log_status *status, cluster_clocks *ret, err_info *e);
 
 static inline int64_t clocks_skew_ms(const cluster_clocks *c)
@@ -25,8 +25,8 @@ static inline int64_t clocks_skew_ms(const cluster_clocks *c)
     return c->fastest.now_ms - c->slowest.now_ms;
 }
 
-/* The least by which the slowest clock has fallen back between two readings: a clock was set back,
- * or a node with a slower one has come up. */
+/* Returns a lower bound on how far the slowest clock has fallen back between two readings. That
+ * happens when a clock is set back, or a node with a slower clock comes up. */
 static inline int64_t clocks_setback_ms(const cluster_clocks *before, const cluster_clocks *after)
 {
     return before->slowest.now_ms + (after->asked_ms - before->answered_ms) - after->slowest.now_ms;

@@ -37,13 +37,13 @@ static int64_t clock_error_ms(const follower *f)
     return clamp(f->plan.delay_ms - CDC_LATE_US / 1000, CLOCK_ERROR_MIN_MS, CLOCK_ERROR_MAX_MS);
 }
 
-/* The same, with the difference that was measured. */
+/* Returns clock_error_ms plus the measured difference between the nodes' clocks. */
 static int64_t clock_span_ms(const follower *f)
 {
     return clock_error_ms(f) + clamp(clocks_skew_ms(&f->clocks), 0, CLOCK_ERROR_MAX_MS);
 }
 
-/* The log is complete before this time. */
+/* Returns the time before which the log is complete. */
 static int64_t complete_until_ms(const follower *f)
 {
     return f->clocks.slowest.now_ms - f->plan.delay_ms;
@@ -62,7 +62,7 @@ static int mark(follower *f, err_info *e)
 }
 
 /* Passes a warning to the sink. */
-__attribute__((format(printf, 2, 3))) static void report(follower *f, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void warn_user(follower *f, const char *format, ...)
 {
     char text[512];
     va_list ap;
@@ -74,9 +74,9 @@ __attribute__((format(printf, 2, 3))) static void report(follower *f, const char
 
 /* ---- clocks ---- */
 
-/* Also adapts the tracker. A post-image is read up to CDC_LATE_US before its time. A change that it
- * has missed is stored later than that, and up to CDC_LATE_US after its own time. Both times may be
- * by other clocks. */
+/* Reads the log's status and the clocks, and adapts the tracker's span to them. A post-image is
+ * read up to CDC_LATE_US before its time. A change that it has missed is stored later than that,
+ * and up to CDC_LATE_US after its own time. The two times may come from different clocks. */
 static int read_status(follower *f, err_info *e)
 {
     log_reader *x = &f->reader;
@@ -91,28 +91,30 @@ static void warn_of_clocks(follower *f)
 {
     const cluster_clocks *c = &f->clocks;
     if (!c->n && !f->lacks_clocks)
-        report(f, "the node runs a release before 0.7.0, which does not report clock skew. "
+        warn_user(f,
+                  "the node runs a release before 0.7.0, which does not report clock skew. "
                   "If the clocks differ by more than --delay minus 2 seconds, changes can be lost");
     f->lacks_clocks |= !c->n;
     const bool had_skew = f->has_skew;
     f->has_skew = clocks_skew_ms(c) > CLOCK_ERROR_MIN_MS / (had_skew ? 2 : 1);
     if (f->has_skew && !had_skew)
-        report(f,
-               "the clock of %s is %.1f s behind that of %s, which delays the changes. "
-               "Synchronize the clocks of all nodes",
-               c->slowest.address, (double)clocks_skew_ms(c) / 1000, c->fastest.address);
+        warn_user(f,
+                  "the clock of %s is %.1f s behind that of %s, which delays the changes. "
+                  "Synchronize the clocks of all nodes",
+                  c->slowest.address, (double)clocks_skew_ms(c) / 1000, c->fastest.address);
 }
 
-/* A node may have logged changes before the position since its clock was last measured. The copy
- * keeps the later changes, so the tracker doubts all that are read again. */
+/* Moves the position back after a clock has fallen behind, because that node may have logged
+ * changes before the position since it was last measured. The copy keeps the later changes, so the
+ * tracker doubts all changes that are read again. */
 static void move_back(follower *f, int64_t setback_ms)
 {
     checkpoint *at = &f->at;
     const int64_t back_ms = setback_ms + UNSEEN_MS + MEASUREMENT_ROUND_MS * (int64_t)f->clocks.n;
-    report(f,
-           "a node's clock has fallen behind by %.1f s, so the last %.0f s of the log "
-           "are read again",
-           (double)setback_ms / 1000, (double)back_ms / 1000);
+    warn_user(f,
+              "a node's clock has fallen behind by %.1f s, so the last %.0f s of the log "
+              "are read again",
+              (double)setback_ms / 1000, (double)back_ms / 1000);
     const int64_t reached_us = at->position_ms * 1000;
     for (unsigned i = 0; i < KEY_GROUPS; i++)
         at->ahead[i] = clamp(at->ahead[i], reached_us, INT64_MAX);
@@ -135,7 +137,7 @@ static int allow_for_setback(follower *f, int64_t setback_ms, err_info *e)
     return mark(f, e);
 }
 
-/* Fails rather than stall for a clock that is far off. */
+/* Fails if the clocks differ so much that waiting for the slowest would stall the follower. */
 static int check_skew(const follower *f, err_info *e)
 {
     const cluster_clocks *c = &f->clocks;
@@ -196,8 +198,8 @@ static void warn_of_missing_values(follower *f)
     const bool lacked_values = f->lacks_values;
     f->lacks_values = o->keys_only && !o->postimage;
     if (f->lacks_values && !lacked_values)
-        report(f, "the log has 'delta': 'keys' and no post-images, so the lines lack the "
-                  "written values, and a copy that applies them gets stale");
+        warn_user(f, "the log has 'delta': 'keys' and no post-images, so the lines lack the "
+                     "written values, and a copy that applies them gets stale");
 }
 
 static int update_status(follower *f, err_info *e)
@@ -277,7 +279,8 @@ static void note_layout(checkpoint *at, const layout *l)
     memcpy(at->traits, l->traits, at->n_traits * sizeof *at->traits);
 }
 
-/* Completes a new checkpoint, or one from before release 0.6.0. */
+/* Records the table's layout in a checkpoint that has none: a new one, or one from before release
+ * 0.6.0. */
 static int adopt_layout(follower *f, err_info *e)
 {
     log_reader *x = &f->reader;
@@ -287,7 +290,8 @@ static int adopt_layout(follower *f, err_info *e)
     note_layout(&f->at, &x->layout);
     f->at.has_written_decimals &= x->layout.has_decimal_key;
     if (f->at.has_written_decimals)
-        report(f, "the copy began before release 0.6.0, so decimal clustering keys keep their "
+        warn_user(f,
+                  "the copy began before release 0.6.0, so decimal clustering keys keep their "
                   "former spelling, in which "
                   "one key can be both 100.00 and 1E+2. If your consumer compares keys as text, "
                   "empty your copy, delete the checkpoint file, and begin again with --snapshot");
@@ -386,7 +390,7 @@ static void print_truncation(follower *f, int64_t time_ms, const char *cause)
                time_ms * 1000, cause);
 }
 
-/* Whether the delivered rows fit the layout, because it is theirs or has only additions. */
+/* Whether the delivered rows fit the layout: it is unchanged, or has only additions. */
 static bool fits_layout(const checkpoint *at, const layout *l)
 {
     return l->history == at->columns || (at->columns != COLUMNS_UNKNOWN && at->n_traits &&

@@ -25,7 +25,7 @@ typedef struct schema_reader {
     map log_types; /* name -> text */
     layout found;  /* so far only the names of the log's columns */
     buf types;     /* those of the table's columns, and of the fields of its user types */
-    buf key_types; /* the same for the key columns */
+    buf key_types; /* the types of the key columns, and of their fields */
     uint32_t history;
 } schema_reader;
 
@@ -209,7 +209,8 @@ static bool has_word(bytes text, const char *word)
     return false;
 }
 
-/* A field that is added leaves the values as they are, so each field is a trait of its own. */
+/* Adds a user type to the history and the traits. Adding a field leaves the values as they are, so
+ * each field is a trait of its own. */
 static void take_used_type(schema_reader *to, const user_type *t)
 {
     uint32_t hash = hash_crc32(0, bytes_str(t->name));
@@ -222,13 +223,15 @@ static void take_used_type(schema_reader *to, const user_type *t)
     }
 }
 
-/* In a key, a field that is added changes the spelling of all keys. */
+/* Adds a user type of a key as one trait, because adding a field to it changes the spelling of all
+ * keys. */
 static void take_key_type(schema_reader *to, const user_type *t)
 {
     add_trait(to, hash_crc32(hash_crc32(0, bytes_str(t->name)), t->field_names));
 }
 
-/* Calls fn for each user type that `types` names, also within another, and extends `types`. */
+/* Calls fn for each user type that `types` names, directly or within another user type. Appends the
+ * types of their fields to `types`. */
 static void each_used_type(schema_reader *to, const type_reader *known, buf *types,
                            void (*fn)(schema_reader *to, const user_type *t))
 {

@@ -13,7 +13,7 @@ typedef struct layout_column {
     bool in_partition_key, is_key, is_static, is_descending;
     bool is_list, has_elements; /* it is not frozen */
     bool is_undeclared;         /* column1 or value, see log_status.has_undeclared */
-    uint32_t mask;              /* a hash of it; 0: none */
+    uint32_t mask;              /* a hash of its data mask; 0: none */
     int position;               /* in its part of the key */
     /* The indexes of its other values. Key columns have none. */
     unsigned deleted, deleted_elements; /* in the log */
@@ -37,14 +37,15 @@ typedef struct layout {
     /* A hash of the key columns, the dropped columns, the masks and the table's user types. It is
      * positive. Checkpoints depend on how it is computed. */
     int64_t history;
-    /* The same as separate hashes, none of which is 0. An addition to the schema only adds some. If
-     * one is gone, the rows that were printed before no longer fit the table. */
+    /* The facts of `history` as separate hashes, none of which is 0. An addition to the schema only
+     * adds traits. If a trait is gone, the rows that were printed before no longer fit the
+     * table. */
     uint32_t *traits;
     unsigned n_traits;
     /* The last drop of a column that was added again, which hides older cells; 0: none. */
     int64_t readded_ms;
     bool has_decimal_key; /* a clustering column is a decimal */
-    bool keeps_decimals;  /* the caller wants those printed as they were written */
+    bool keeps_decimals;  /* print decimal clustering keys as they were written */
     selection_text log, table;
     /* Release 0.4.0 cannot show row markers, element ids and undeclared columns. Here they are
      * null. */

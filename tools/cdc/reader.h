@@ -22,7 +22,7 @@ typedef struct log_reader {
     lines lines;
     arena arena; /* of the current window */
     layout layout;
-    bool keeps_decimals; /* for each layout */
+    bool keeps_decimals; /* copied to each layout that is read */
     bool is_current;     /* a refused query was not due to a change of the layout */
     bool is_of_0_4;      /* the node has refused layout.table */
 } log_reader;

@@ -138,8 +138,9 @@ static bool misses_values(const tracked_row *row, const page_row *r)
     return false;
 }
 
-/* Whether the cells of both sides all expire at the same time, or all never. A collection whose
- * elements have different TTLs never agrees, because the tracker does not know single elements. */
+/* Whether the cells in the copy and in the table all expire at the same time, or all never expire.
+ * A collection whose elements have different TTLs never agrees, because the tracker does not know
+ * single elements. */
 static bool expiry_agrees(tracked_expiry in_copy, time_span in_table)
 {
     if (!in_copy.is_set || in_table.least > in_table.most)

@@ -22,8 +22,9 @@ static unsigned slot_of(tracker *t, const page_row *r)
     return hash_crc32c(0, buf_view(&t->id)) % SLOTS;
 }
 
-/* A partition has one stream. The streams of a window are read one after the other, so those that
- * come first would put nearly all changes of the others in doubt if they shared their slots. */
+/* Returns the slot for the greatest timestamp that the row's stream has logged for its partition.
+ * Each stream has its own slots. The streams of a window are read one after the other, so with
+ * shared slots the first streams would put nearly all changes of the others in doubt. */
 static int64_t *logged_in(tracker *t, const page_row *r, unsigned slot)
 {
     return &t->logged[stream_index(page_row_own(r, LOG_STREAM))][slot % STREAM_SLOTS];
@@ -99,10 +100,12 @@ static tracked_expiry expiry_of(const page_row *r)
     return (tracked_expiry){true, {expiry_s, expiry_s}};
 }
 
-/* If a post-image brings a deleted value back, the copy has it without a TTL. */
+/* The expiry of a deleted value: none. If a post-image brings the value back, the copy has it
+ * without a TTL. */
 #define EXPIRY_OF_DELETED ((tracked_expiry){true, {INT64_MAX, INT64_MAX}})
 
-/* Call this before the cell takes the write's value. Added elements leave the others' TTLs. */
+/* Updates a cell's expiry for a write. Call it before the cell takes the write's value. Adding
+ * elements leaves the TTLs of the others unchanged. */
 static void write_expiry(tracked_cell *cell, const page_row *r, bool has_value, bool replaces)
 {
     const bool is_null = cell->state == CELL_KNOWN && !cell->hash;
@@ -194,8 +197,9 @@ static void distrust_cells(const tracker *t, tracked_row *x)
     raise_to(&x->doubt_until_us, x->time_us + t->span_us);
 }
 
-/* Forgets the cells of other columns, and those whose values it does not know. The copy of a row
- * that is not in doubt has the table's TTLs, so it forgets those too. */
+/* Prepares a row for a new change. It forgets the cells of another layout. If the row is not in
+ * doubt, it also forgets the cells with unknown values, and all TTLs, because the copy has the
+ * table's. */
 static void begin_change(const tracker *t, tracked_row *x, const layout *l)
 {
     if (x->layout != l->hash) {

@@ -14,10 +14,10 @@
 #include "tools/cdc/checkpoint.h"
 #include "tools/cdc/rows.h"
 
-/* When the values that changes in doubt have written expire in the copy. A post-image has no TTLs,
- * so it leaves this as it is. */
+/* The expiry times, in the copy, of the values that changes in doubt have written. A post-image has
+ * no TTLs, so it leaves them as they are. */
 typedef struct tracked_expiry {
-    bool is_set;    /* false: no such change has written one */
+    bool is_set;    /* false: no change in doubt has written a value */
     time_span span; /* of expiry_after() */
 } tracked_expiry;
 
@@ -90,7 +90,7 @@ typedef struct tracker {
     vec(tracked_row *) listed;  /* by whole changes, since tracker_clear */
 } tracker;
 
-/* The caller sets span_us. */
+/* The caller must set span_us afterwards. */
 void tracker_init(tracker *t);
 void tracker_done(tracker *t);
 /* The copy may have any timestamp before the checkpoint's position, and those that it lists. */

@@ -29,7 +29,7 @@ typedef struct parser {
     unsigned line;
 } parser;
 
-/* Does not quote the line, because it may hold a password. */
+/* Reports a syntax error. It does not quote the line, which may hold a password. */
 static int wrong(const parser *p, const char *what, err_info *e)
 {
     return err_set(e, ERR_INVALID, "%s:%u: %s", p->to->path, p->line, what);

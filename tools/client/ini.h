@@ -23,7 +23,8 @@ typedef struct ini {
 
 /* `text` is UTF-8. `path` is used in messages. */
 int ini_parse(bytes text, const char *path, arena *a, ini *ret, err_info *e);
-/* The same for a file that needs no section, and in which no value continues on the next line. */
+/* Like ini_parse, for a file that needs no section, and in which no value continues on the next
+ * line. */
 int ini_parse_flat(bytes text, const char *path, arena *a, ini *ret, err_info *e);
 /* Whether the key's value may contain any character, and so cannot be followed by a comment. */
 bool ini_is_verbatim(const char *key);

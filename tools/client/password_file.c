@@ -7,13 +7,13 @@
 
 enum { FILE_MAX = 1 << 20 };
 
-/* In UTF-16 and UTF-32, a byte 0x0a need not end a line. */
+/* Whether the text may be UTF-16 or UTF-32, in which a byte 0x0a need not end a line. */
 static bool may_be_wide(bytes text)
 {
     return text.p[0] >= 0xfe || memchr(text.p, 0, text.n);
 }
 
-/* Returns 0 or an errno. */
+/* Reads the whole file or its first line. Returns 0 or an errno. */
 static int read_bytes(FILE *f, password_extent extent, buf *out)
 {
     for (int c; (c = getc(f)) != EOF;) {
@@ -26,8 +26,8 @@ static int read_bytes(FILE *f, password_extent extent, buf *out)
     return ferror(f) ? errno : 0;
 }
 
-/* A file that is not all UTF-8 is converted line by line, so that a comment in Latin-1 does not
- * change a password in UTF-8. */
+/* Converts a file's content to UTF-8. A file that is not all UTF-8 is converted line by line, so
+ * that a comment in Latin-1 does not change a password in UTF-8. */
 static bytes decode(bytes content, arena *a)
 {
     bool guessed;
@@ -57,7 +57,7 @@ int password_file_read(const char *path, password_extent extent, arena *a, char 
         return err_set(e, ERR_INVALID, "%s", strerror(why));
     if (extent == PASSWORD_WHOLE_FILE && strlen(text) != decoded.n)
         return err_set(e, ERR_INVALID, "it is not UTF-8 or UTF-16 text; save it as UTF-8");
-    if (!strchr(text, '\n')) /* as on the classic Mac OS */
+    if (!strchr(text, '\n')) /* lines end in CR, as on the classic Mac OS */
         for (char *p = text; (p = strchr(p, '\r'));)
             *p = '\n';
     *ret = text;

@@ -26,7 +26,7 @@ static inline unsigned key_length(const layout *l, row_part part)
  * and then has null static columns. */
 const char *difference_of_row(const layout *l, row_part part, const bytes *source,
                               const bytes *target, arena *a);
-/* Whether such a difference is that of a write time. */
+/* Whether the text of a difference describes a different write time. */
 static inline bool difference_is_of_time(const char *difference)
 {
     return strncmp(difference, "the write time", strlen("the write time")) == 0;

@@ -46,7 +46,7 @@ typedef struct layout {
     map reported;          /* the keys of layout_is_first_report() */
     size_t reported_bytes;
     unsigned unreadable;  /* partitions that were left out (ranges.h) */
-    bool has_other_times; /* verify has reported an equal value for its write time */
+    bool has_other_times; /* verify has reported equal values with different write times */
     mask_state masks[SIDES];
     double started_s, printed_s;
 } layout;

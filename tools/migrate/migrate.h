@@ -27,7 +27,7 @@ typedef struct migration {
     refused_file refused;
     repair_log repairs;
     undo_file undo;
-    vec(bytes) hosts[SIDES]; /* their ids */
+    vec(bytes) hosts[SIDES]; /* the host ids of each side's nodes */
     const char *source_id;   /* the least host id of the source */
     struct {
         uint64_t tables, rows;
@@ -39,8 +39,8 @@ typedef struct migration {
     int64_t max_expiry_s;
     map warnings; /* the warnings that were already printed */
     uint64_t problems, repaired;
-    /* A table has exceeded --max-changes. The sides may be exchanged, so the later tables get no
-     * allowance of a few rows. */
+    /* A table has exceeded --max-changes. The user may have swapped the source and the target, so
+     * later tables get no allowance of a few rows. */
     bool has_exceeded_limit;
     uint64_t uncompared; /* rows that verify could not compare in full */
 } migration;
@@ -70,7 +70,7 @@ void roles_check(migration *m);
 int roles_copy(migration *m, err_info *e);
 /* Warns of service levels that cannot be copied. */
 void service_levels_check(migration *m);
-/* Call it once the target has the roles. */
+/* Copies the service levels and their attachments. Call it once the target has the roles. */
 int service_levels_copy(migration *m, err_info *e);
 int rows_copy(migration *m, err_info *e);
 int undo_run(migration *m, err_info *e);

@@ -240,8 +240,8 @@ static void complete_repair(migrate_options *o)
         o->max_changes_percent = MAX_CHANGES_PERCENT;
 }
 
-/* The working directory may be read-only. Then the user has put the other files elsewhere, or the
- * command needs none. */
+/* Lists the paths to try for the undo file. The working directory may be read-only, so the
+ * directory of the command's other files and the temporary directory follow it. */
 static void choose_undo_paths(migrate_options *o, arena *a)
 {
     const char *name =

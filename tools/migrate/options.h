@@ -23,7 +23,7 @@ typedef struct migrate_options {
     bool no_schema, no_roles, no_rows, repair;
     bool no_write_times, values_only; /* the latter implies the former, and also leaves out TTLs */
     const char *state_file, *refused_file, *repair_log, *undo_file;
-    const char *undo_paths[4]; /* undo_file, or else the default places; NULL ends them */
+    const char *undo_paths[4]; /* paths to try: undo_file, or else the defaults; ends with NULL */
     char **names;              /* KEYSPACE or KEYSPACE.TABLE */
     int n_names;
 } migrate_options;

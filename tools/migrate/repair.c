@@ -12,7 +12,7 @@
 
 enum { QUEUE_ROWS = 4096, QUEUE_BYTES = 16 << 20, ROUNDS = 6, DRIVER_PAGE_ROWS = 5000 };
 
-/* What the repair of a row takes from the target. */
+/* What the target loses by the repair of a row. */
 typedef enum row_loss { LOSS_NONE, LOSS_VALUES, LOSS_ROW } row_loss;
 
 /* A row that has differed. */
@@ -52,7 +52,7 @@ struct repairer {
     const bytes *thinned;   /* the key of a partition that check_thinned has yet to read, or NULL */
     arena thinned_arena;
     repair_counts counts;
-    uint64_t scanned;            /* rows of the target */
+    uint64_t scanned;            /* the rows of the target that were scanned */
     uint64_t run;                /* of the next row */
     uint64_t deletions, changes; /* of rows that the target has; a deletion is also a change */
 };
@@ -151,8 +151,8 @@ static bool any_settled(const repairer *p)
     return memchr(p->settled, true, p->table->n_columns + 1);
 }
 
-/* A shorter TTL is a loss too. Missing values, elements and increments are none, nor are other
- * write times or longer TTLs. */
+/* Returns what the target would lose by the repair of this row. A shorter TTL counts as a loss.
+ * Gaining values, elements or increments does not, nor do other write times or longer TTLs. */
 static row_loss loss_of(repairer *p, const reading *x, row_part part)
 {
     layout *l = p->table;
@@ -469,7 +469,7 @@ static int cover_run(repairer *p, const suspect **rows, size_t n, unsigned level
     return r < 0 ? r : cover_run(p, rows + to, n - to, level + 1, e);
 }
 
-/* The first key may be NULL. */
+/* Whether two keys have the same partition key. `a` may be NULL, which matches nothing. */
 static bool is_same_partition(const layout *l, const bytes *a, const bytes *b)
 {
     for (unsigned i = 0; i < l->n_partition; i++)

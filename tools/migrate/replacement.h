@@ -11,8 +11,8 @@
 
 /* Whether the target's value of a column has increments or cells that the source's lacks. */
 bool replacement_loses(const overwrite *o, const layout_column *c);
-/* Whether a cell of the target expires earlier once a repair has given it the source's TTL. Call it
- * only for a column that differs, and whose cells the source all has. */
+/* Whether a repair would give a cell of the target a shorter TTL. Call it only for a column that
+ * differs, and only if the source has all of the target's cells. */
 bool replacement_shortens_ttl(const overwrite *o, const layout_column *c);
 /* Call it before the target's counters or lists are made equal to the source's. *count is the
  * number of the table's rows that have lost something. */

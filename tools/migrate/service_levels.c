@@ -26,7 +26,8 @@ static const char *listing_get(const listing *all, const char *key)
     return NULL;
 }
 
-/* A level and its WITH clause. Some releases of ScyllaDB have no shares, which equals 1000. */
+/* Returns a level's name and its WITH clause. Some releases of ScyllaDB have no shares, which
+ * equals 1000. */
 static entry level_of(const cursor *c, arena *a)
 {
     static const char *const options[] = {"shares", "timeout", "workload_type",
@@ -48,7 +49,8 @@ static entry attachment_of(const cursor *c, arena *a)
     return (entry){cursor_text(c, "role", a), cursor_text(c, "service_level", a)};
 }
 
-/* ERR_SYNTAX: the cluster has no service levels, as Cassandra. */
+/* Runs a LIST statement, and collects its rows. Fails with ERR_SYNTAX if the cluster has no service
+ * levels, like Cassandra. */
 static int read_listing(migration *m, side *s, const char *statement,
                         entry (*entry_of)(const cursor *c, arena *a), listing *ret, err_info *e)
 {
@@ -88,7 +90,8 @@ void service_levels_check(migration *m)
     find_levels(m, &source, &target);
 }
 
-/* Returns whether the statement took effect. Ilion warns of one that changes nothing. */
+/* Runs a statement on the target, and returns whether it took effect. Ilion answers one that
+ * changes nothing with a warning. */
 static bool change_target(migration *m, const char *statement)
 {
     native_response answer;

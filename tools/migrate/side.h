@@ -54,7 +54,7 @@ int side_prepare(side *s, const char *text, unsigned n_markers, arena *a, native
 /* The version of Cassandra that the node reports, as 100 * major + minor. ScyllaDB reports
  * 3.0. DSE 6 reports 4.0 but lacks its system tables, and counts as 3.11. */
 int side_version(const side *s);
-/* "": the side lacks the setting. NULL: an error. */
+/* Returns the value of a server setting, "" if the side lacks it, or NULL after an error. */
 const char *side_setting(side *s, const char *name, arena *a, err_info *e);
 /* Returns 1 if the query has a row in which the column `flag` is true. If `flag` is NULL, any row
  * counts. */
@@ -75,9 +75,10 @@ const char *cursor_text(const cursor *c, const char *name, arena *a);
 bool cursor_flag(const cursor *c, const char *name);
 /* The items of a collection of texts, followed by NULL. */
 const char **cursor_texts(const cursor *c, const char *name, arena *a);
-/* NULL: the map of texts lacks the key. */
+/* Returns the value for `key` in the text map column `name`, or NULL if the map lacks the key. */
 const char *cursor_map_value(const cursor *c, const char *name, const char *key, arena *a);
-bool cursor_has_table_flag(const cursor *c, const char *flag, arena *a); /* in its column `flags` */
+/* Whether the row's column `flags` contains the flag. */
+bool cursor_has_table_flag(const cursor *c, const char *flag, arena *a);
 
 /* "keyspace"."name" */
 const char *qualified(arena *a, const char *keyspace, const char *name);

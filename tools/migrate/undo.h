@@ -2,7 +2,7 @@
 #pragma once
 #include "tools/migrate/overwrite.h"
 
-/* So many rows of a table may always be deleted, and be replaced at all. */
+/* However small a table is, this many of its rows may be deleted, and this many may be changed. */
 enum { FEW_DELETIONS = 20, FEW_CHANGES = 100 };
 
 /* Call it before the first write to a row. read_us: when the rows were read, by the wall clock. */

@@ -53,7 +53,7 @@ typedef struct undo_record {
 
 typedef struct undo_file {
     const char *path;
-    const char *const *candidates; /* for a new file: the first that works becomes `path` */
+    const char *const *candidates; /* paths for a new file; the first that works becomes `path` */
     FILE *stream;                  /* NULL: nothing is written or read yet */
     uint64_t rows;                 /* written */
 } undo_file;

@@ -70,8 +70,8 @@ static void compressor(tool *t, const sstable *x)
               NULL);
 }
 
-/* Shows how the blocks are stored, where the table's compressor does not tell. */
-static void dictionary(tool *t, const sstable *x)
+/* Prints how the blocks are compressed, if that does not follow from the table's compressor. */
+static void print_block_compression(tool *t, const sstable *x)
 {
     const sstable_encoding e = sstable_get_encoding(x);
     if (e.dictionary_bytes)
@@ -182,7 +182,7 @@ static void print(tool *t, const target *x, const showing *o)
     number(t, "Format version", sstable_format(x->file));
     if (x->table)
         definition(t, x->table);
-    dictionary(t, x->file);
+    print_block_compression(t, x->file);
 }
 
 static int usage(int status)

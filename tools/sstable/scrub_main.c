@@ -87,7 +87,7 @@ static bool is_below_table(const char *path, const place *p)
     return strlen(full) > strlen(table);
 }
 
-/* Returns the exit status. */
+/* Scrubs the table at the path. Returns the exit status. */
 static int scrub_table(tool *t, const char *path, bool strict)
 {
     place p = tool_find_place(t, path);

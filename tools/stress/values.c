@@ -5,7 +5,7 @@
 
 #include "base/must.h"
 
-/* Both are far more than a compressor's dictionary or window. */
+/* The sizes of the pools. Both are far larger than a compressor's dictionary or window. */
 enum { LETTERS_BYTES = 1 << 20, JSON_BYTES = 16 << 20 };
 enum { TOKEN_BYTES = 24 };
 #define TOKEN_ALPHABET "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"

@@ -14,7 +14,8 @@ typedef struct value_pool {
     size_t n, stride; /* the number of values, and the distance between their starts */
 } value_pool;
 
-/* The values are random letters, or JSON documents that compress like those of applications. */
+/* Generates the values: random letters, or JSON documents that compress like those of
+ * applications. */
 void value_pool_init(value_pool *p, env *e, size_t value_bytes, bool is_json);
 void value_pool_done(value_pool *p);
 /* Returns the start of a random value. */

@@ -74,7 +74,8 @@ static bytes without_fraction(const type *t, bytes s)
     return n && zeros == n && n != 3 ? bytes_of(s.p, (size_t)(point - s.p)) : s;
 }
 
-/* Cassandra's COPY reads numbers with Python, which accepts inf, and underscores between digits. */
+/* Converts the number forms that only Python accepts: inf, and underscores between digits.
+ * Cassandra's COPY reads numbers with Python. */
 static bytes without_python_forms(arena *a, bytes s)
 {
     const size_t sign = s.n && (s.p[0] == '-' || s.p[0] == '+');
