@@ -31,11 +31,11 @@ typedef struct coordinator_options {
     int64_t queue_timeout_us; /* native_transport_timeout; 0: none */
     bool counts_queue_time;   /* cql_start_time: QUEUE */
     proximity_options proximity;
-    bool auto_snapshot;                /* before TRUNCATE and DROP */
-    bool auto_heal;                    /* recovery/heal.h */
-    bool auto_cleanup;                 /* recovery/cleanup.h */
-    bool requires_login;               /* so system_auth has roles that must not be lost */
-    bool sync_transactions;            /* commitlog_sync_transactions */
+    bool auto_snapshot;     /* before TRUNCATE and DROP */
+    bool auto_heal;         /* recovery/heal.h */
+    bool auto_cleanup;      /* recovery/cleanup.h */
+    bool requires_login;    /* clients must log in, so the roles in system_auth must not be lost */
+    bool sync_transactions; /* commitlog_sync_transactions */
     int64_t auto_snapshot_ttl_ms;      /* 0: those snapshots do not expire */
     const char *fail_writes_keyspace;  /* its writes fail on this node; NULL: none. Outlives us */
     const struct hints_options *hints; /* hints.h; NULL: none are stored */
@@ -44,8 +44,8 @@ typedef struct coordinator_options {
     uint32_t tombstones_warn; /* tombstone_warn_threshold (replicas/traffic.h); 0: none */
     size_t mutation_max;      /* bytes of a mutation; 0: 16 MiB */
     size_t schema_max;        /* max_schema_memory (schema/budget.h); 0: none */
-    /* A worker's bytes for the local requests that no caller waits for any more. Beyond them, this
-     * node misses writes. 0: UNAWAITED_MAX_BYTES. */
+    /* The memory that a worker may use for local requests whose callers have stopped waiting.
+     * Beyond this limit, this node misses writes. 0: UNAWAITED_MAX_BYTES. */
     size_t unawaited_max;
 } coordinator_options;
 enum { UNAWAITED_MAX_BYTES = 16 << 20 };
@@ -67,7 +67,8 @@ schema *coordinator_newest_schema(coordinator *c);
 /* When a table was created; if that is not recorded, when it was last altered. Worker 0. */
 int64_t coordinator_table_created_us(coordinator *c, const table *t);
 const node_info *coordinator_info(coordinator *c);
-/* The max_tombstones of a request's first read. A command that has it already is not copied. */
+/* Returns tombstone_failure_threshold, the max_tombstones of a request's first read. If a command
+ * has that limit already, the coordinator need not copy the command to set it. */
 uint32_t coordinator_tombstones_max(const coordinator *c);
 /* Whether the cluster can do without some rows of a keyspace, so that nothing waits for its
  * replicas. That holds for the system keyspaces, except for system_auth if clients must log in. */
@@ -127,8 +128,8 @@ int co_fn coordinate_read(coordinator *c, request *rq, const read_request *q, re
 /* Front ends call it once for each partition that a client's request reads by key, if the table has
  * a limit on reads. Writes are counted by coordinate_write and coordinate_cas. ERR_RATE_LIMITED. */
 int co_fn coordinate_count_read(coordinator *c, request *rq, const table *t, bytes key);
-/* Front ends call it before a request reads several partitions by key, so that it fails before any
- * work if one of them is on the denylist. ERR_INVALID. */
+/* Returns ERR_INVALID if one of the keys is on the denylist. Front ends call it before a request
+ * reads several partitions by key, so that the request fails before any work. */
 int coordinator_check_keys(coordinator *c, request *rq, const table *t, const bytes *keys,
                            size_t n);
 /* The number of requests that per_partition_rate_limit has refused. Any thread. */
@@ -138,8 +139,8 @@ tombstone_rules coordinator_tombstone_rules(const table *t, int64_t now_s, arena
 /* Runs several reads concurrently, and returns the first error. */
 int co_fn coordinate_reads(coordinator *c, request *rq, const read_request *q, unsigned n,
                            read_result **ret);
-/* Asks a replica which of the read's index clauses has the fewest rows. Returns its position, or 0
- * if none has answered in time. */
+/* Asks a replica which of the read's index clauses has the fewest rows. Returns the clause's
+ * position, or 0 if no replica has answered in time. */
 unsigned co_fn coordinate_index_choice(coordinator *c, request *rq, const read_request *q);
 /* How many reads from memory are worth running concurrently: one, if the node has no peers. */
 unsigned coordinator_reads_at_once(coordinator *c, env *e);
@@ -166,15 +167,17 @@ typedef enum failure_cause {
     CAUSE_REPLICA_FAILURE,
     FAILURE_CAUSES
 } failure_cause;
-/* The operations that have failed since startup, also the node's own. Any thread. */
+/* The number of operations that have failed since startup, including internal ones. Any thread. */
 uint64_t coordinator_failures(const coordinator *c, request_kind kind, failure_cause cause);
-/* A job repairs one table over the ranges of a session. It ends also if it fails. */
+/* The events of a repair job, which repairs one table over the ranges of a session. A job that
+ * fails also counts as ended. */
 typedef enum repair_job_event {
     REPAIR_JOB_STARTED,
     REPAIR_JOB_ENDED,
     REPAIR_JOB_EVENTS
 } repair_job_event;
-/* The jobs of a table that this node has led since startup. Any thread. */
+/* The number of a table's repair jobs that this node has started or ended as their leader since
+ * startup. Any thread. */
 uint64_t coordinator_repair_jobs(coordinator *c, const uuid *table, repair_job_event event);
 /* The number of reads whose replicas differed (blocking read repairs). */
 uint64_t coordinator_blocking_repairs(const coordinator *c);
@@ -211,7 +214,8 @@ void co_fn coordinator_import_into_views(coordinator *c, const uuid *table, bool
 void co_fn coordinator_build_views_again(coordinator *c, const char *keyspace);
 /* Is it built on this node? */
 bool coordinator_has_built(coordinator *c, const table *t, const index_def *ix);
-/* For endpoint.unbuilt_indexes. Worker 0. */
+/* Returns the mask of the indexes that this node has yet to build, for endpoint.unbuilt_indexes.
+ * Worker 0. */
 uint64_t coordinator_find_unbuilt_indexes(coordinator *c);
 bool coordinator_has_built_view(coordinator *c, const table *view);
 /* The index with this id; NULL: there is none. */
@@ -259,8 +263,8 @@ typedef struct schema_change {
     void *arg;
 } schema_change;
 int co_fn coordinate_schema_change(coordinator *c, request *rq, const schema_change *ch);
-/* Whether no node would lose a range by the wanted replication, and every node says that it has no
- * row of the keyspace. Worker 0. */
+/* Whether a keyspace's replication can change without a ring change: no node would lose a range,
+ * and every node reports that it has no row of the keyspace. Worker 0. */
 bool co_fn coordinator_may_alter_at_once(coordinator *c, request *rq, const keyspace *ks,
                                          const replication *wanted);
 /* Records in this node's schema that a replication is in force, unless a later one is or the

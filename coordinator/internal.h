@@ -26,8 +26,8 @@ struct coordinator {
     struct {
         _Atomic int64_t read_us, range_us, write_us, truncate_us, counter_us, cas_us;
     } timeouts;               /* timeouts.h */
-    int64_t queue_timeout_us; /* of a client's request before it starts */
-    bool counts_queue_time;   /* against the timeout of a write */
+    int64_t queue_timeout_us; /* how long a client's request may wait before it starts */
+    bool counts_queue_time;   /* the wait counts against the timeout of a write */
     uint32_t tombstones_max, tombstones_warn;
     size_t mutation_max, unawaited_max; /* bytes */
     bool auto_snapshot, requires_login;
@@ -38,8 +38,8 @@ struct coordinator {
     _Atomic int64_t paused_until_us;
     atomic_bool requested;         /* since streaming last looked; likewise */
     atomic_bool refuses_reads;     /* of some ranges (holdings/holdings.h); likewise */
-    atomic_bool denies_partitions; /* cluster/denylist.h; likewise */
-    atomic_bool has_share_levels;  /* cluster/shares.h; likewise */
+    atomic_bool denies_partitions; /* of cluster/denylist.h; every request tests it */
+    atomic_bool has_share_levels;  /* of cluster/shares.h; every request tests it */
 
     struct versions *versions; /* cluster/ */
     struct denylist *denylist;
@@ -97,7 +97,8 @@ static inline int64_t coordinator_deadline(const request *rq, int64_t timeout_us
     return own < rq->deadline ? own : rq->deadline;
 }
 
-/* The same for a step that USING TIMEOUT may also lengthen, and that earlier waits shorten. */
+/* Like coordinator_deadline, but USING TIMEOUT may also lengthen the timeout, and the request's
+ * earlier waits shorten it. */
 static inline int64_t coordinator_client_deadline(const request *rq, int64_t timeout_us)
 {
     return rq->has_timeout ? rq->deadline

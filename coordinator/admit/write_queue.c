@@ -13,15 +13,16 @@
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
-/* Shares of the write timeout. A window may delay its writes by the first. Up to SMALL_WINDOW_BYTES
- * it may delay them longer, because that can be the distance of the replicas. Large writes yield
- * first, so small ones keep their window on a shared link. A straggler may be slow whatever its
- * load, so small writes to it are held back only when they come close to their timeout. */
+/* The delay that a window may cause, as a fraction of the write timeout. DELAY_SHARE applies to any
+ * window. A window of up to SMALL_WINDOW_BYTES may delay its writes longer, because the delay can
+ * be the network latency to the replicas. Large writes yield first, so small ones keep their window
+ * on a shared link. A straggler may be slow whatever its load, so small writes to it are held back
+ * only when they come close to their timeout. */
 #define DELAY_SHARE 0.125
 #define SMALL_WRITES_DELAY_SHARE 0.4375
 #define LARGE_WRITES_DELAY_SHARE 0.375
 #define STRAGGLER_DELAY_SHARE 0.875
-/* The windows of a batch level shrink before all others, which leaves those the link. */
+/* The windows of a batch service level shrink first, which leaves the link to other writes. */
 #define BATCH_DELAY_SHARE 0.1875
 enum {
     LARGE_WRITE_BYTES = 16 << 10,
@@ -29,21 +30,24 @@ enum {
     FIRST_WINDOW_BYTES = 128 << 10,
     SMALL_WINDOW_BYTES = 1 << 20,
     WINDOW_MAX_BYTES = 64 << 20,
-    /* Added to each window, and again for each second that its writes have waited. Windows that
-     * share a link get it in proportion to that, which evens out the waits at their coordinators.
-     */
+    /* The bytes added to each window, once and again for each second that its writes have waited.
+     * Windows that share a link thus get more of it the longer they wait, which evens out the waits
+     * at their coordinators. */
     SPARE_BYTES = 2 << 10,
     TIMELY_US = 100000, /* a window does not shrink for this long after a timely write */
     PROBE_US = 500000,  /* a write that has waited less runs even if its client has left */
-    /* In write timeouts: how soon clients that leave again start shedding, and for how long. */
+    /* Both are multiples of the write timeout. Clients that leave again within LEAVES_AGAIN_MAX
+     * start shedding, which lasts for RECONNECTION_MAX. */
     LEAVES_AGAIN_MAX = 15,
     RECONNECTION_MAX = 4,
 };
 
-/* A flow has two queues for each of these. The second is for the writes that need a straggler. */
+/* The kinds of waiting limit. A flow has two queues for each kind, of which the second is for the
+ * writes that need a straggler. */
 enum { PATIENT, HAS_TIMEOUT, ALWAYS_SHED, LIMITS, QUEUES = FLOWS * LIMITS * 2 };
 
-/* What all workers know of a queue. A client that reconnects may get another worker. */
+/* The shedding state of a queue. All workers share it, because a client that reconnects may get
+ * another worker. */
 typedef struct shedding {
     _Atomic int64_t until_us;
     _Atomic int64_t abandoned_us; /* when clients last began to leave overdue writes; 0: never */
@@ -52,7 +56,7 @@ typedef struct shedding {
 struct write_queue {
     shedding *shedding;
     ticket_queue tickets;
-    size_t window_bytes, running_bytes; /* the first is 0 until a write comes */
+    size_t window_bytes, running_bytes; /* window_bytes is 0 until the first write */
     int64_t shrinks_from_us;
 };
 
@@ -67,21 +71,22 @@ write_queue *write_queues_new(const env *home)
     return all;
 }
 
-static write_ticket *first_of(const list *l)
+static write_ticket *first_ticket(const list *l)
 {
     return list_empty(l) ? NULL : container_of(ticket_first(l), write_ticket, ticket);
 }
 
 /* ---- the choice of a queue ---- */
 
-/* Whether a mutation's level cannot be met without a replica that lags. */
-static bool needs_lagging(coordinator *c, const request *rq, const write_request *w, size_t i)
+/* Whether the consistency level of mutation i cannot be met without a replica that lags. */
+static bool needs_lagging_replica(coordinator *c, const request *rq, const write_request *w,
+                                  size_t i)
 {
     request planning = *rq;
     replica_plan p = {.ring = current_ring(c, rq->env), .cl = w->cl, .writes = true};
     uint16_t sound[RING_NODES_MAX];
     unsigned n = 0, counted;
-    planning.err = &(err_info){0}; /* the write itself reports it */
+    planning.err = &(err_info){0}; /* the write itself reports a planning error */
     if (plan_for_key(&p, &planning, current_keyspace(c, &planning, w->keyspaces[i]),
                      w->mutations[i]->key) < 0)
         return false;
@@ -95,20 +100,22 @@ static bool needs_straggler(coordinator *c, const request *rq, const write_reque
 {
     if (proximity_has_stragglers(current_proximity(c, rq->env), env_mono_us(rq->env)))
         for (size_t i = 0; i < w->n; i++)
-            if (needs_lagging(c, rq, w, i))
+            if (needs_lagging_replica(c, rq, w, i))
                 return true;
     return false;
 }
 
 /* ---- the limit ---- */
 
-/* cql_start_time: QUEUE, unless the workload type of the request's service level decides. */
+/* Whether the wait counts against the write timeout. The workload type of the request's service
+ * level decides if it is set, and otherwise cql_start_time: QUEUE. */
 static bool counts_queue_time(const coordinator *c, const request_limit *l)
 {
     return l && (l->is_interactive || l->is_batch) ? l->is_interactive : c->counts_queue_time;
 }
 
-/* Starts the ticket's clock. USING TIMEOUT can lengthen the limit, and ends the wait. */
+/* Initializes a ticket with its queue, arrival time and expiry. USING TIMEOUT can lengthen the
+ * waiting limit, and its deadline always ends the wait. */
 static void init_ticket(coordinator *c, request *rq, unsigned flow, bool is_slow, write_ticket *t)
 {
     const request_limit *l = rq->work ? &rq->work->limit : NULL;
@@ -133,8 +140,8 @@ static void init_ticket(coordinator *c, request *rq, unsigned flow, bool is_slow
     t->expiry_us = MIN(rq->deadline, t->arrived_us + MAX(l->queue_timeout_us, own_us));
 }
 
-/* The short limit leaves the time that writes take now, and three eighths of the timeout to spare.
- */
+/* Returns when a waiting write expires. During shedding, the limit is short enough to leave the
+ * time that writes currently take, plus three eighths of the timeout. */
 static int64_t expiry_of(const write_ticket *t, int64_t now_us)
 {
     if (!t->can_refuse || (!t->is_always_shed && now_us >= t->queue->shedding->until_us))
@@ -179,7 +186,7 @@ static int refuse(const coordinator *c, request *rq, const write_ticket *t, cons
 /* Drops a write whose client has left. The Java driver replaces a connection on which it has given
  * up many requests, so its writes never reach the limit. Unlike a loader that is killed, it then
  * sends further writes and leaves those too, which starts shedding. */
-static int drop(const coordinator *c, const request *rq, const write_ticket *t)
+static int drop_abandoned(const coordinator *c, const request *rq, const write_ticket *t)
 {
     shedding *s = t->queue->shedding;
     const int64_t now_us = env_mono_us(rq->env), timeout_us = c->timeouts.write_us;
@@ -192,15 +199,16 @@ static int drop(const coordinator *c, const request *rq, const write_ticket *t)
     return err_set(rq->err, ERR_OVERLOADED, "The client left before the write could start");
 }
 
-/* Ends the wait of a write that has not expired. After this, its request cannot be refused. */
-static int co_fn begin(const coordinator *c, const request *rq, const write_ticket *t)
+/* Starts a write that has not expired, or drops it if its client has left. After this, its request
+ * cannot be refused. */
+static int co_fn begin_write(const coordinator *c, const request *rq, const write_ticket *t)
 {
     request_limit *l = rq->work ? &rq->work->limit : NULL;
     if (!l || l->only_reads || l->has_begun)
         return 0;
     const int64_t waited_us = env_mono_us(rq->env) - t->arrived_us;
     if (waited_us >= PROBE_US && l->has_left && l->has_left(l->connection))
-        return drop(c, rq, t);
+        return drop_abandoned(c, rq, t);
     l->has_begun = true;
     if (waited_us > rq->work->delay_us)
         rq->work->delay_us = waited_us;
@@ -215,7 +223,7 @@ int co_fn write_queue_pass_slow(coordinator *c, request *rq, const uuid *table, 
     write_ticket t;
     init_ticket(c, rq, flow_of(table, cl, false), false, &t);
     if (t.arrived_us == now_us || now_us < expiry_of(&t, now_us))
-        return begin(c, rq, &t);
+        return begin_write(c, rq, &t);
     expire(c, &t, now_us);
     return refuse(c, rq, &t, cl);
 }
@@ -238,15 +246,16 @@ static void stop_counting(write_ticket *t)
     t->queue->running_bytes -= t->bytes;
 }
 
-/* Admits or expires the first waiters. Wakes the next one if it must take over their timer. */
-static void advance(const coordinator *c, write_queue *q, env *e)
+/* Admits or expires the writes at the head of the queue. Wakes the new first waiter, which takes
+ * over the timer. */
+static void advance_queue(const coordinator *c, write_queue *q, env *e)
 {
     const int64_t now_us = env_mono_us(e);
-    const write_ticket *first = first_of(&q->tickets.waiting);
+    const write_ticket *first = first_ticket(&q->tickets.waiting);
     write_ticket *t;
     while (now_us >= ticket_stuck_at_us(&q->tickets))
-        stop_counting(first_of(&q->tickets.running));
-    while ((t = first_of(&q->tickets.waiting))) {
+        stop_counting(first_ticket(&q->tickets.running));
+    while ((t = first_ticket(&q->tickets.waiting))) {
         const bool has_expired = now_us >= expiry_of(t, now_us);
         if (!has_expired && q->running_bytes >= q->window_bytes)
             break;
@@ -271,9 +280,9 @@ static void co_fn await_turn(const coordinator *c, const request *rq, write_tick
     connection->queued_writes++;
     while (t->state == TICKET_WAITING) {
         ticket_wait(&q->tickets, &t->ticket, e, expiry_of(t, env_mono_us(e)));
-        advance(c, q, e);
+        advance_queue(c, q, e);
         if (t->state == TICKET_WAITING && env_mono_us(e) >= expiry_of(t, env_mono_us(e))) {
-            list_remove(&t->ticket.link); /* it had waited longer elsewhere than those before it */
+            list_remove(&t->ticket.link); /* it arrived before the writes ahead of it */
             expire(c, t, env_mono_us(e));
         }
     }
@@ -281,8 +290,9 @@ static void co_fn await_turn(const coordinator *c, const request *rq, write_tick
     account_unref(connection);
 }
 
-/* Takes an initialized ticket through its queue. */
-static int co_fn enter(coordinator *c, request *rq, write_ticket *t, size_t size, consistency cl)
+/* Queues an initialized ticket, and waits until the write is admitted or refused. */
+static int co_fn enter_queue(coordinator *c, request *rq, write_ticket *t, size_t size,
+                             consistency cl)
 {
     t->is_large = size >= LARGE_WRITE_BYTES;
     t->bytes = size + MESSAGE_BYTES;
@@ -290,12 +300,12 @@ static int co_fn enter(coordinator *c, request *rq, write_ticket *t, size_t size
         t->queue->window_bytes =
             t->needs_straggler && !t->is_large ? SMALL_WINDOW_BYTES : FIRST_WINDOW_BYTES;
     ticket_enqueue(&t->queue->tickets, &t->ticket);
-    advance(c, t->queue, rq->env);
+    advance_queue(c, t->queue, rq->env);
     if (t->state == TICKET_WAITING)
         await_turn(c, rq, t);
     if (t->state == TICKET_EXPIRED)
         return refuse(c, rq, t, cl);
-    const int r = begin(c, rq, t);
+    const int r = begin_write(c, rq, t);
     if (r < 0)
         write_queue_leave(c, rq, t, r);
     return r;
@@ -306,10 +316,10 @@ int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w,
 {
     const unsigned flow = flow_of(&w->mutations[0]->table, w->cl, size >= LARGE_WRITE_BYTES);
     init_ticket(c, rq, flow, needs_straggler(c, rq, w), t);
-    return enter(c, rq, t, size, w->cl);
+    return enter_queue(c, rq, t, size, w->cl);
 }
 
-/* The mutations are not known yet, so the request's memory stands for their size. */
+/* The mutations are not known yet, so the request's memory use is taken as their size. */
 int co_fn write_queue_enter_paxos(coordinator *c, request *rq, const uuid *table, consistency cl,
                                   write_ticket *t)
 {
@@ -319,27 +329,28 @@ int co_fn write_queue_enter_paxos(coordinator *c, request *rq, const uuid *table
     }
     const size_t size = rq->arena->used;
     init_ticket(c, rq, flow_of(table, cl, size >= LARGE_WRITE_BYTES), false, t);
-    return enter(c, rq, t, size, cl);
+    return enter_queue(c, rq, t, size, cl);
 }
 
-/* A batch level leaves the link to others, until its writes have waited a third of their limit. */
-static bool yields(const write_ticket *t)
+/* Whether a write of a batch service level should leave the link to other writes. It does so until
+ * it has waited a third of its limit. */
+static bool should_yield(const write_ticket *t)
 {
     return t->is_batch && t->ticket.began_us - t->arrived_us < (t->expiry_us - t->arrived_us) / 3;
 }
 
-/* After a write that has succeeded. The window grows only while it holds writes back, and at most
- * doubles in one round of them. It follows USING TIMEOUT only down to half of the write timeout,
- * because a shorter delay can be the distance of the replicas. */
+/* Resizes the window after a successful write. The window grows only while it holds writes back,
+ * and at most doubles in one round of them. It follows USING TIMEOUT only down to half of the write
+ * timeout, because a shorter delay can be the network latency to the replicas. */
 static void adapt_window(const write_ticket *t, int64_t now_us, int64_t write_us)
 {
     write_queue *q = t->queue;
     const int64_t timeout_us = MAX(MIN(t->timeout_us, write_us), write_us / 2);
     const int64_t took_us = ticket_note_success(&q->tickets, &t->ticket, now_us) + 1;
     const double per_timeout = (double)t->window_bytes * (double)timeout_us / (double)took_us;
-    const double share = yields(t)     ? BATCH_DELAY_SHARE
-                         : t->is_large ? LARGE_WRITES_DELAY_SHARE
-                                       : SMALL_WRITES_DELAY_SHARE;
+    const double share = should_yield(t) ? BATCH_DELAY_SHARE
+                         : t->is_large   ? LARGE_WRITES_DELAY_SHARE
+                                         : SMALL_WRITES_DELAY_SHARE;
     const double least = t->needs_straggler && !t->is_large ? STRAGGLER_DELAY_SHARE : DELAY_SHARE;
     const double fit = MAX(least * per_timeout, MIN(share * per_timeout, SMALL_WINDOW_BYTES));
     const double spare = SPARE_BYTES * (1 + (double)(t->ticket.began_us - t->arrived_us) / 1e6);
@@ -352,8 +363,9 @@ static void adapt_window(const write_ticket *t, int64_t now_us, int64_t write_us
         q->window_bytes = goal;
 }
 
-/* After a write that has timed out without being stuck. It leaves the window but is still on its
- * way, so the same window would fill the connections further with each round. */
+/* Halves the window after a write has timed out without being stuck. The write leaves the window
+ * but is still in transit, so an unchanged window would fill the connections further with each
+ * round. */
 static void halve_window(const write_ticket *t, int64_t now_us)
 {
     write_queue *q = t->queue;
@@ -371,7 +383,7 @@ void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int r
         halve_window(t, env_mono_us(rq->env));
     stop_counting(t);
     if (!list_empty(&t->queue->tickets.waiting))
-        advance(c, t->queue, rq->env);
+        advance_queue(c, t->queue, rq->env);
 }
 
 void write_queue_leave_if_locked(coordinator *c, const request *rq, write_ticket *t, uint64_t hash)

@@ -4,19 +4,19 @@
  * answered. Otherwise an overload would wait on the connections between the nodes, where writes can
  * no longer be refused, and delay all other requests. Further writes wait here in order.
  *
- * Each write that succeeds shows the rate at which its window drains (Little's law). The window
- * follows what drains within a part of the write timeout. It shrinks only while all writes are
- * slow, so those that need one slow replica do not hold up the rest. A write that is stuck
- * (runtime/ticket_queue.h) no longer counts.
+ * Each write that succeeds shows the rate at which its window drains (Little's law). The window is
+ * set to the bytes that drain within a fraction of the write timeout. It shrinks only while all
+ * writes are slow, so writes that need one slow replica do not hold up the rest. A write that is
+ * stuck (runtime/ticket_queue.h) no longer counts.
  *
- * The limit. A write has one clock from its arrival: on its connection, while it waits for memory,
- * and here. At native_transport_timeout it is refused. That starts shedding, in which the limit is
- * so short that an admitted write can be answered within the write timeout of its arrival. Shedding
- * ends when no write has been refused for a write timeout. So a bulk load is only slowed, and an
- * application that retries recovers from a burst. With cql_start_time: QUEUE, the short limit
- * always applies; a service level's workload type replaces that setting. A write that has waited
- * for a while is dropped if its client has left, and clients that leave again and again start
- * shedding too.
+ * The limit. A write's wait counts from its arrival, and includes the time on its connection, the
+ * wait for memory and the wait here. A write that has waited for native_transport_timeout is
+ * refused. The refusal starts shedding, in which the limit is so short that an admitted write can
+ * be answered within the write timeout of its arrival. Shedding ends when no write has been refused
+ * for a write timeout. So a bulk load is only slowed, and an application that retries recovers from
+ * a burst. With cql_start_time: QUEUE, the short limit always applies; a service level's workload
+ * type replaces that setting. A write that has waited for a while is dropped if its client has
+ * left, and clients that leave again and again start shedding too.
  *
  * Only the first write of a request can be refused, so a refused request has had no effect.
  *
@@ -39,32 +39,36 @@ typedef enum ticket_state { TICKET_WAITING, TICKET_ADMITTED, TICKET_EXPIRED } ti
 /* A write's place in the queue, and then in the window. It lives on the caller's stack. */
 typedef struct write_ticket {
     ticket ticket;
-    write_queue *queue; /* NULL: the write has no window */
+    write_queue *queue; /* NULL: no window applies to the write */
     ticket_state state;
     bool is_large, needs_straggler;
     bool can_refuse, is_always_shed, is_batch;
-    int64_t timeout_us; /* its own, or the configured one */
+    int64_t timeout_us; /* from USING TIMEOUT, or else the configured write timeout */
     size_t bytes;
-    size_t window_bytes;           /* in use once it was admitted, with its own */
-    int64_t arrived_us, expiry_us; /* the second is without shedding */
+    size_t window_bytes; /* the bytes in the window just after admission, including this write */
+    int64_t arrived_us, expiry_us; /* expiry_us applies while the queue is not shedding */
 } write_ticket;
 
-/* Returns an array, which free() releases. */
+/* Allocates the write queues of all workers as one array. Release it with free(). */
 write_queue *write_queues_new(const env *home);
 
-/* These two surround a client's write of `size` bytes in a ring. After an error, do not leave. */
+/* Waits until a client's write of `size` bytes may be sent to the ring. Call write_queue_leave with
+ * the write's result afterwards, unless write_queue_enter has failed. */
 int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w, size_t size,
                             write_ticket *t);
 void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int result);
-/* The same for a conditional write or a transaction, also on a single node. */
+/* Like write_queue_enter, for a conditional write or a transaction. It also works on a single
+ * node. */
 int co_fn write_queue_enter_paxos(coordinator *c, request *rq, const uuid *table, consistency cl,
                                   write_ticket *t);
-/* Call it before such a write takes its partition's lock. If it must wait there, it leaves the
- * window early, so that one hot partition holds up no other. */
+/* Takes a conditional write or a transaction out of the window if its partition is locked, so that
+ * one hot partition delays no other. Call it before the write takes the lock. */
 void write_queue_leave_if_locked(coordinator *c, const request *rq, write_ticket *t, uint64_t hash);
 
+/* The slow path of write_queue_pass, for a request that has waited. */
 int co_fn write_queue_pass_slow(coordinator *c, request *rq, const uuid *table, consistency cl);
-/* Applies only the limit, to a write on a single node, which has no window. */
+/* Admits a write on a single node, which has no window. Refuses the write if it has waited too
+ * long. */
 static inline int co_fn write_queue_pass(coordinator *c, request *rq, const uuid *table,
                                          consistency cl)
 {

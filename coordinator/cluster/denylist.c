@@ -8,7 +8,7 @@
 #include "model/key.h"
 
 typedef struct denylist {
-    denied_keys *_Atomic keys; /* borrowed until the caller suspends */
+    denied_keys *_Atomic keys; /* a reader may use the list until it suspends */
     _Atomic unsigned kinds;
     _Atomic uint64_t refusals[DENIED_KINDS];
 } denylist;
@@ -53,7 +53,8 @@ void denied_keys_sort(denied_keys *list)
         qsort(list->p, list->n, sizeof *list->p, compare_keys);
 }
 
-/* The number of entries before a position in the table. Null is behind the table's last key. */
+/* Returns the number of entries that sort before a position in the table. A null position is after
+ * the table's last key. */
 static size_t rank_of(const denied_keys *list, const table *t, bytes position)
 {
     const denied_key wanted = {t->keyspace, t->name, .position = position};
@@ -97,8 +98,9 @@ denylist *denylist_free(denylist *d)
     return NULL;
 }
 
-/* Once a worker has run this, none of its requests is in the middle of a check. */
-static void pass_worker(void *arg)
+/* Does nothing, and serves as a barrier: once a worker has run it, none of the worker's requests is
+ * in the middle of a check. */
+static void worker_barrier(void *arg)
 {
     (void)arg;
 }
@@ -108,7 +110,7 @@ void co_fn denylist_publish(coordinator *c, denied_keys *list)
     denied_keys *previous = atomic_exchange(&c->denylist->keys, list);
     denylist_enforce(c, c->denylist->kinds);
     for (unsigned i = 1; i < c->home->workers; i++)
-        env_call(c->home, c->home->peers[i], pass_worker, NULL);
+        env_call(c->home, c->home->peers[i], worker_barrier, NULL);
     denied_keys_free(previous);
 }
 
@@ -133,7 +135,7 @@ uint64_t denylist_refusals(const coordinator *c, denied_kind kind)
 /* Whether this kind of access by the request is subject to the list. Only the client protocols set
  * has_left, and only reads and writes have a timeout. A scan is judged by its range alone, also
  * when it goes on to read single partitions. */
-static bool applies(const coordinator *c, const request *rq, denied_kind kind)
+static bool is_subject_to_list(const coordinator *c, const request *rq, denied_kind kind)
 {
     const request_limit *limit = rq->work ? &rq->work->limit : NULL;
     return c->denylist->kinds & 1u << kind && limit && limit->has_left && limit->timeout_us &&
@@ -144,15 +146,16 @@ static bool applies(const coordinator *c, const request *rq, denied_kind kind)
 static bool denies_key(coordinator *c, request *rq, const table *t, bytes key, denied_kind kind)
 {
     const denied_keys *list = c->denylist->keys;
-    return t && applies(c, rq, kind) && denied_keys_count(list, t, BYTES_NULL, BYTES_NULL) &&
+    return t && is_subject_to_list(c, rq, kind) &&
+           denied_keys_count(list, t, BYTES_NULL, BYTES_NULL) &&
            denied_keys_has(list, t, key_partition_prefix(c->info->partitioner, key, rq->arena));
 }
 
-/* The number of keys for which the list refuses the rest of a range. */
+/* Counts the denylisted keys in the part of a range that the command has yet to read. */
 static size_t count_in_range(coordinator *c, request *rq, const table *t, const read_command *cmd)
 {
     const denied_keys *list = c->denylist->keys;
-    if (!t || !applies(c, rq, DENIED_RANGE_READ))
+    if (!t || !is_subject_to_list(c, rq, DENIED_RANGE_READ))
         return 0;
     if (!cmd->resume_key.p)
         return denied_keys_count(list, t, cmd->from, cmd->to);
@@ -161,7 +164,7 @@ static size_t count_in_range(coordinator *c, request *rq, const table *t, const 
     return n - (n && !cmd->resume_clustering.p && denied_keys_has(list, t, from));
 }
 
-/* Words the refusal of a partition. Cassandra prints its DecoratedKey after "0x". */
+/* Sets the error for a denylisted partition. Cassandra prints its DecoratedKey after "0x". */
 static int refuse_key(coordinator *c, request *rq, const table *t, bytes key, const char *action)
 {
     enum { SHOWN_BYTES = 64 };
@@ -202,7 +205,8 @@ int denylist_check_cas(coordinator *c, request *rq, const cas_request *q)
     return refuse_key(c, rq, q->table, q->key, "CAS write to");
 }
 
-/* The token that precedes a range's bound, because Cassandra's ranges exclude their start. */
+/* Formats the token that precedes a range's bound, because Cassandra's ranges exclude their
+ * start. */
 static const char *bound_text(partitioner p, bytes bound, arena *a)
 {
     static const uint8_t zeros[TOKEN_FIXED_MAX];

@@ -65,8 +65,8 @@ static lease *lookup(leases *all, uint64_t id)
     return NULL;
 }
 
-/* Whether the lease of a ring change is outdated. One that is not granted stands for a change that
- * waits to begin. */
+/* Whether the lease of a ring change is outdated. A lease that is not granted represents a change
+ * that is waiting to begin. */
 static bool has_change_moved_on(const lease *l, const ring *r)
 {
     const bool is_active = transition_is_active(&r->change);

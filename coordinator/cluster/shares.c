@@ -20,7 +20,7 @@ typedef struct worker_counts {
 } __attribute__((aligned(64))) worker_counts;
 
 typedef struct shares {
-    /* Requests read these two without the mutex. The class of a free slot is the default one. */
+    /* Requests read `classes` and `shares` without the mutex. A free slot has the default class. */
     _Atomic share_class classes[SLOTS];
     _Atomic unsigned shares[SLOTS];
     pthread_mutex_t mutex; /* for changes, and for the names */

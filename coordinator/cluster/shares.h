@@ -10,7 +10,7 @@
 #pragma once
 #include "coordinator/coordinator.h"
 
-/* Names a class. That of a dropped level stands for the default class. */
+/* Identifies a share class. The id of a dropped service level means the default class. */
 typedef uint32_t share_class;
 enum { SHARE_CLASS_DEFAULT = 0 };
 
@@ -19,11 +19,11 @@ typedef struct share_level {
     unsigned shares;  /* 1 to SHARES_MAX; 0: SHARES_MAX */
 } share_level;
 
-/* Replaces the node's levels, and copies the names. A level that remains keeps its class and its
- * counts. Those beyond SHARE_LEVELS_MAX get no class. */
+/* Replaces the node's service levels, and copies their names. A level that remains keeps its class
+ * and its counts. Levels beyond SHARE_LEVELS_MAX get no class. */
 void shares_set_levels(coordinator *c, const share_level *levels, size_t n);
-/* The class of a level. It depends only on the name, so it may be kept, and may be computed before
- * the level is set. */
+/* Returns the class of a service level. The class depends only on the name, so it may be cached,
+ * and may be computed before the level is set. */
 share_class share_class_of(const char *name);
 
 /* Puts a client's request into a class until it ends. Call it after coordinator_limit_request, and
@@ -40,13 +40,14 @@ void shares_count_pause(coordinator *c, const env *e, share_class class, int64_t
 typedef struct share_usage {
     const char *name; /* empty for the default class */
     unsigned shares;
-    uint64_t requests, request_ns; /* that this node has coordinated */
-    uint64_t long_work_ns;         /* also as a replica */
-    /* Its delays: in the queues and for memory, behind other classes, and by a rate limit. */
+    uint64_t requests, request_ns; /* of the requests that this node has coordinated */
+    uint64_t long_work_ns;         /* includes the work done as a replica */
+    /* The time spent waiting in the queues and for memory (queued_ns), behind other classes
+     * (slowed_ns), and for a rate limit (paused_ns). */
     uint64_t queued_ns, slowed_ns, paused_ns;
 } share_usage;
-/* Writes the default class and each level, with names in the arena, and returns their number. That
- * is 0 while there is no level. */
+/* Fills `ret` with the usage of the default class and of each service level, with names in the
+ * arena. Returns the number of entries, which is 0 while there is no service level. */
 unsigned shares_list_usage(coordinator *c, arena *a, share_usage ret[static 1 + SHARE_LEVELS_MAX]);
 
 struct shares *shares_new(const env *home);

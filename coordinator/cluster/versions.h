@@ -82,6 +82,7 @@ static inline proximity *current_proximity(const coordinator *c, const env *e)
     return &c->versions->workers[e->worker].proximity;
 }
 
+/* Whether the replica lags or refuses writes (placement/proximity.h). */
 static inline bool replica_is_impaired(const coordinator *c, env *e, const ring *r,
                                        uint16_t endpoint)
 {

@@ -68,7 +68,7 @@ int co_fn hints_handle(void *arg, struct request *rq, const struct message *q, b
 /* Stores the request to this replica as a hint, at most once. Returns false if hints are off for
  * the replica, or too many are pending. */
 bool hints_add(struct gather_reply *r);
-/* The same for a write that no replica has, so that its hint is never given up for space. */
+/* Like hints_add, for a write that no replica has. The hint is never discarded to free space. */
 bool hints_add_only_copy(struct gather_reply *r);
 /* Stores a hint for every replica that missed or refused the write. Usable as gather.settled. */
 void hints_add_missed(struct gather *g);

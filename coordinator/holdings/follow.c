@@ -11,9 +11,10 @@
 
 /* This node's ranges under one replication. Most keyspaces share theirs. */
 typedef struct placement {
-    const replication *in_force, *other; /* in the two placements of a ring change */
+    const replication *in_force, *other; /* the replications in a ring change's two placements */
     key_ranges owned, pending;
-    key_ranges former; /* after the switch of a ring change: those that the change has taken */
+    /* After a ring change has switched: the ranges that it took from this node. */
+    key_ranges former;
 } placement;
 
 typedef struct update {
@@ -25,7 +26,7 @@ typedef struct update {
     ring_view last;
     arena *arena;
     bool switches;       /* the change that was streaming has switched */
-    bool may_be_renamed; /* neither a ring change nor an assassination has come */
+    bool may_be_renamed; /* no ring change or assassination has occurred */
     bool doubts_copies;  /* the owners of a copied range may no longer have its rows */
     bool drops_dead;     /* a dead node has left the ring, or is leaving it */
     vec(placement) placements;
@@ -110,12 +111,12 @@ static void add(const step *x, range_state state, unsigned causes, key_ranges ra
     record_add(x->u->record, x->k, &(holding){state, .causes = causes, .ranges = ranges});
 }
 
-static void keep(const step *x, key_ranges ranges)
+static void mark_kept(const step *x, key_ranges ranges)
 {
     record_keep(x->u->record, x->k, ranges);
 }
 
-/* A range that is kept already stays so (settle_keyspace). */
+/* Marks ranges as RANGE_COPIED. A range that is already RANGE_KEPT stays kept (settle_keyspace). */
 static void add_copies(const step *x, key_ranges ranges)
 {
     record_add(x->u->record, x->k,
@@ -129,9 +130,9 @@ static bool goes_on_streaming(const update *u)
     return u->change->step == STEP_STREAMING && u->change->first_epoch <= u->last.epoch + 1;
 }
 
-/* Whether the change that was streaming has certainly not switched. What it has brought are then
- * duplicates: the owners have sent them, or have acknowledged their writes. */
-static bool has_failed(const update *u)
+/* Whether the ring change that was streaming has certainly not switched. The rows that it has
+ * brought are then duplicates: the owners have sent them, or have acknowledged their writes. */
+static bool has_change_failed(const update *u)
 {
     const transition *t = u->change;
     return goes_on_streaming(u) || !u->ring->endpoints[u->ring->local].placed ||
@@ -147,11 +148,13 @@ static void note_ended_stream(const step *x)
         ended = key_ranges_subtract(ended, x->now.pending, x->a);
     if (!u->last.missed)
         ended = key_ranges_subtract(ended, x->now.owned, x->a);
-    (has_failed(u) ? add_copies : keep)(x, ended);
+    (has_change_failed(u) ? add_copies : mark_kept)(x, ended);
 }
 
-/* A removal can switch without its streams, and no receiver has asked a node that was absent. A
- * range that the change itself has not taken was lost to a new name or an unstreamed node. */
+/* Marks the ranges that the node no longer owns as copied if they were streamed, and otherwise as
+ * kept. A removal can switch without its streams, and no receiver has streamed from a node that was
+ * absent. A range that the change itself has not taken was lost to a renaming or an unstreamed
+ * node. */
 static void note_losses(const step *x)
 {
     const update *u = x->u;
@@ -165,7 +168,7 @@ static void note_losses(const step *x)
     if (lost.n && !has_streamed)
         REACHED("a node learns that it has lost ranges without streaming them");
     add_copies(x, copied);
-    keep(x, key_ranges_subtract(lost, copied, x->a));
+    mark_kept(x, key_ranges_subtract(lost, copied, x->a));
 }
 
 /* ---- gains ---- */
@@ -196,8 +199,8 @@ static unsigned count_nodes(const ring *r, const char *dc)
     return 0;
 }
 
-/* Whether a new name has left a data center so few nodes that a write at LOCAL_QUORUM, and perhaps
- * at QUORUM, may be on former replicas alone. */
+/* Whether a renaming has left a data center with so few nodes that a write at LOCAL_QUORUM, and
+ * perhaps at QUORUM, may exist only on former replicas. */
 static bool is_left_in_minority(const step *x)
 {
     const ring *before = x->u->c->holdings->ring;
@@ -211,20 +214,21 @@ static bool is_left_in_minority(const step *x)
     return false;
 }
 
-/* Why the ranges that the node still owns are incomplete; 0: they are not. A replica that stays
- * must compare with one that a lowered factor drops. After several missed changes, the node may
- * have been without any of its ranges in between.
+/* Returns why the ranges that the node still owns are incomplete, or 0 if they are complete. A
+ * replica that stays must compare with one that a lowered factor drops. After several missed
+ * changes, the node may have been without any of its ranges in between.
  *
- * A change of replication brings every write to a majority of the new replicas, so every quorum
- * has it without this node. That holds neither for a removal, nor for a quorum of one data center.
+ * A change of replication brings every write to a majority of the new replicas, so every quorum has
+ * the write without this node. That holds neither for a removal, nor for a quorum of one data
+ * center.
  */
-static range_cause find_cause_of_staying(const step *x)
+static range_cause find_cause_for_retained(const step *x)
 {
     const uint64_t missed = x->u->last.missed;
     if (is_left_in_minority(x))
         return CAUSE_UNSOURCED;
     if (!missed && x->is_at_once && x->ks->placed_by == PLACED_BY_STATEMENT)
-        return CAUSE_ALTERED; /* its CREATE KEYSPACE has lost */
+        return CAUSE_ALTERED; /* its CREATE KEYSPACE has lost to a concurrent one */
     if (!(missed & MISSED_SEVERAL && (x->is_altered || missed & MISSED_REMOVAL)) &&
         !(missed && x->is_lowered))
         return 0;
@@ -232,8 +236,9 @@ static range_cause find_cause_of_staying(const step *x)
                                                                   : CAUSE_ALTERED;
 }
 
-/* Why the ranges that the node has gained without a stream are incomplete; 0: they are not. */
-static range_cause find_cause_of_gaining(const step *x)
+/* Returns why the ranges that the node has gained without a stream are incomplete, or 0 if they are
+ * complete. */
+static range_cause find_cause_for_gained(const step *x)
 {
     const placed_by how = x->is_at_once && !x->u->last.missed ? x->ks->placed_by : PLACED_BY_CHANGE;
     if (how == PLACED_EMPTY) /* a first write may have raced with the statement */
@@ -241,9 +246,10 @@ static range_cause find_cause_of_gaining(const step *x)
     return how == PLACED_UNMOVED ? CAUSE_UNMOVED : CAUSE_RING_CHANGE;
 }
 
-/* The counters that automatic cleanup has left are not in the record. They count as old rows only
- * if the node certainly has not streamed the range, because a record can be older than the data. A
- * statement that acts at once makes no client wait for kept ranges in which no rows were found. */
+/* Returns the gained ranges in which the node may have old rows. The counters that automatic
+ * cleanup has left are not in the record. They count as old rows only if the node certainly has not
+ * streamed the range, because a record can be older than the data. A statement that acts at once
+ * makes no client wait for kept ranges in which no rows were found. */
 static key_ranges find_stale(const step *x, key_ranges gained)
 {
     const bool may_have_streamed = x->u->change->epoch != x->u->last.epoch && !x->u->last.missed;
@@ -252,10 +258,11 @@ static key_ranges find_stale(const step *x, key_ranges gained)
     return x->is_at_once || may_have_streamed ? key_ranges_common(gained, old, x->a) : gained;
 }
 
-/* A node that is alone has no other source, so an ALTER KEYSPACE takes effect before it returns. */
+/* Marks the ranges that the node has gained without a stream as incomplete and stale. A single node
+ * has no other source, so there an ALTER KEYSPACE takes effect before it returns. */
 static void note_gains(const step *x)
 {
-    const range_cause staying = find_cause_of_staying(x), gaining = find_cause_of_gaining(x);
+    const range_cause staying = find_cause_for_retained(x), gaining = find_cause_for_gained(x);
     const bool is_orphaned = gaining == CAUSE_RING_CHANGE && x->u->drops_dead;
     key_ranges gained = key_ranges_subtract(x->now.owned, x->was_owned, x->a);
     gained = key_ranges_subtract(gained, find_streamed(x), x->a);
@@ -283,8 +290,9 @@ static void note_pending(const step *x)
         add(x, RANGE_STALE, 0, key_ranges_subtract(x->now.pending, kept, x->a));
 }
 
-/* No node gains the ranges of a keyspace's last replica, so no stream or fetch finds their loss.
- * The rows that a renaming has left on this node return with the ALTER KEYSPACE. */
+/* Records a loss if the keyspace's last replica has left. No node gains its ranges, so no stream or
+ * fetch would detect the loss. Rows that a renaming has left on this node are not lost: they return
+ * with the ALTER KEYSPACE. */
 static void note_last_replica(const step *x)
 {
     const update *u = x->u;
@@ -298,9 +306,9 @@ static void note_last_replica(const step *x)
 
 /* ---- one keyspace ---- */
 
-/* For a keyspace that is new to the record, and for a node that enters the ring without a change.
- * The latter may have leftovers of a failed join. At a start, any node may have rows that the
- * record does not know. */
+/* Sets the first states of a keyspace that is new to the record, or of any keyspace when the node
+ * enters the ring without a ring change. In the second case, the node may have leftovers of a
+ * failed join. At startup, any node may have rows that the record does not know. */
 static void begin_keyspace(const step *x, bool is_recorded)
 {
     const ring_view *last = &x->u->last;
@@ -314,7 +322,7 @@ static void begin_keyspace(const step *x, bool is_recorded)
             key_ranges_common(x->now.owned, ranges_in(x, RANGES_LEFT_OVER), x->a));
     if (x->u->c->holdings->ring || !holdings_have_rows(x->u->c, x->ks->name, x->a))
         return;
-    keep(x, key_ranges_complement(x->now.owned, x->a));
+    mark_kept(x, key_ranges_complement(x->now.owned, x->a));
     note_pending(x);
 }
 
@@ -350,9 +358,9 @@ static void settle_keyspace(const step *x)
     add(x, RANGE_INCOMPLETE, CAUSE_RING_CHANGE, key_ranges_subtract(stale, refused, x->a));
     const bool has_owners = ring_count_replicas(x->u->ring, x->now.in_force);
     if (x->u->doubts_copies || !has_owners)
-        keep(x, ranges_in(x, RANGE_COPIED));
+        mark_kept(x, ranges_in(x, RANGE_COPIED));
     if (x->u->doubts_copies && goes_on_streaming(x->u))
-        keep(x, key_ranges_common(x->was_pending, x->now.pending, x->a));
+        mark_kept(x, key_ranges_common(x->was_pending, x->now.pending, x->a));
     must(has_owners || !ranges_in(x, RANGE_COPIED).n);
 }
 
@@ -441,7 +449,8 @@ static bool may_have_lost_owner(const update *u, const ring_view *now)
            shows_assassination(last, now);
 }
 
-/* A node that has run for less time than it was down may not know all keyspaces yet. */
+/* Whether a member was assassinated while this node was down. The node counts as returning until it
+ * has run for as long as it was down, because it may not know all keyspaces yet. */
 static bool has_missed_assassination(const update *u, const ring_view *now)
 {
     const holdings *h = u->c->holdings;
@@ -486,7 +495,8 @@ static void update_record(coordinator *c, const ring *r, const schema *s)
 
 /* ---- entry points ---- */
 
-/* A new name of a data center or a rack moves replicas, although no token moves. */
+/* Hashes everything in the ring that affects placement. That includes the names of data centers and
+ * racks, because a renaming moves replicas although no token moves. */
 static uint64_t hash_ring(const ring *r)
 {
     uint64_t hash = ring_hash(r) + r->change.epoch;

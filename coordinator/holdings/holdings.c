@@ -218,9 +218,10 @@ static void hold_table(coordinator *c, const uuid *table)
     vec_push(&c->holdings->held_tables, *table);
 }
 
-/* A tombstone must stay while older rows may still arrive. In a change of replication, they may
- * also come to a replica that stays. No repair is expected for an expendable keyspace. Unhinted
- * writes are as safe as in any repair, and a node that missed them as it was full must purge. */
+/* Suspends tombstone purges for the keyspace's tables into which older rows may still arrive. In a
+ * change of replication, such rows may also come to a replica that stays. No repair is expected for
+ * an expendable keyspace. Unhinted writes suspend nothing: they are as safe as in any repair, and a
+ * node that missed them because its disk was full must purge. */
 static void hold_keyspace(coordinator *c, const schema *s, const keyspace_holdings *k, arena *a)
 {
     const keyspace *ks = schema_keyspace(s, k->name);
@@ -319,8 +320,8 @@ void holdings_lack_recent(coordinator *c, int64_t since_s)
                                   .ranges = KEY_RANGES_ALL});
 }
 
-/* Each coordinator reports an outage. One holding replaces those of the earlier reports, so that
- * one fetch serves them all. */
+/* Each coordinator reports the same outage. One holding replaces the holdings of earlier reports,
+ * so that one fetch serves them all. */
 void holdings_lack_unhinted(coordinator *c, int64_t since_s)
 {
     holdings_record *r = &c->holdings->record;
@@ -384,7 +385,8 @@ void holdings_complete(coordinator *c, const keyspace *ks, const table *t, unsig
     holdings_changed(c);
 }
 
-/* It follows from the work that is running, and so does not cancel that (holdings_version). */
+/* The running recovery work reports these ranges itself, so they must not change holdings_version,
+ * which would cancel that work. */
 void holdings_note_unsourced(coordinator *c, const char *keyspace, const uuid *table,
                              key_ranges ranges)
 {
@@ -409,8 +411,9 @@ static bool is_worth_storing(const holdings *h)
            (h->ring && h->ring->n_endpoints > 1);
 }
 
-/* Stores a row unless it equals *saved. The first sync follows the encoding, so it covers the rows
- * of every range that has become complete. The timestamp rises also if the clock was set back. */
+/* Stores a row of system.ilion_state unless its value equals *saved. The first sync runs after the
+ * record was encoded, so it covers the rows of every range that has become complete. The timestamp
+ * increases even if the clock was set back. */
 static int co_fn save_row(coordinator *c, bytes key, const buf *now, buf *saved, err_info *err)
 {
     holdings *h = c->holdings;
@@ -432,7 +435,7 @@ static int co_fn save_row(coordinator *c, bytes key, const buf *now, buf *saved,
     return r;
 }
 
-/* The losses come first, because a range that is complete no longer shows its loss. */
+/* The losses are saved first, because a range that is complete no longer shows its loss. */
 int co_fn holdings_save(coordinator *c, err_info *err)
 {
     holdings *h = c->holdings;

@@ -115,9 +115,11 @@ uint64_t holdings_version(const coordinator *c, const char *keyspace);
 
 /* Makes ranges of all keyspaces incomplete, also of those that the node does not know yet. */
 void holdings_lack_all(coordinator *c, range_cause cause, key_ranges ranges);
-/* The same for CAUSE_TORN_LOG, which has lost only writes from after this time. 0: any. */
+/* Like holdings_lack_all for CAUSE_TORN_LOG, where only the writes after since_s may be lost. If
+ * since_s is 0, any write may be lost. */
 void holdings_lack_recent(coordinator *c, int64_t since_s);
-/* Makes the known keyspaces incomplete for CAUSE_UNHINTED, since this time. 0: any. */
+/* Makes the known keyspaces incomplete for CAUSE_UNHINTED: writes after since_s may be missing. If
+ * since_s is 0, any write may be missing. */
 void holdings_lack_unhinted(coordinator *c, int64_t since_s);
 /* The node has caught up with the ring's schema, so further keyspaces are new, and complete. */
 void holdings_know_all_keyspaces(coordinator *c);
@@ -128,8 +130,8 @@ void holdings_itemize(coordinator *c, const keyspace *ks, table_list tables, uns
  * keyspace. */
 void holdings_complete(coordinator *c, const keyspace *ks, const table *t, unsigned causes,
                        key_ranges ranges);
-/* Records that ranges have no sound source, although another node has rows there. A NULL table
- * means all tables of the keyspace. Call holdings_changed afterwards. */
+/* Records that no replica is a reliable source of these ranges, although another node has rows
+ * there. A NULL table means all tables of the keyspace. Call holdings_changed afterwards. */
 void holdings_note_unsourced(coordinator *c, const char *keyspace, const uuid *table,
                              key_ranges ranges);
 
@@ -170,7 +172,8 @@ static inline bool holdings_refuse_any(const coordinator *c)
  * is the start of the ring. */
 bool holdings_lack_rows(const coordinator *c, const env *e, const uuid *table, key_range k);
 bool holdings_lack_paxos(const coordinator *c, const keyspace *ks, key_range k);
-/* Returns ERR_BOOTSTRAPPING if the range is stale. */
+/* Checks that this node may send the range to another node. Returns ERR_BOOTSTRAPPING if the range
+ * is stale. */
 int holdings_check_source(const coordinator *c, request *rq, const uuid *table, key_range k);
 
 int holdings_refuse_read(const coordinator *c, request *rq, const read_command *cmd);
@@ -185,8 +188,8 @@ static inline int holdings_check_read(const coordinator *c, request *rq, const r
     return holdings_refuse_any(c) ? holdings_refuse_read(c, rq, cmd) : 0;
 }
 
-/* Returns ERR_BOOTSTRAPPING if a write falls among the leftovers of an owned range, with which the
- * node may yet delete it. */
+/* Returns ERR_BOOTSTRAPPING if a write falls into an owned range that still has leftovers, because
+ * the node may yet delete the write along with them. */
 static inline int holdings_check_write(const coordinator *c, request *rq, const mutation *const *ms,
                                        size_t n)
 {

@@ -60,8 +60,9 @@ static void forget_placements(holdings *h)
     h->record.view = (ring_view){.new_causes = h->record.view.new_causes};
 }
 
-/* Of its seven lists, only the third matters: the stale ranges. The ledger does not say whether an
- * owner has been lost since, so the first update keeps all foreign rows. */
+/* Reads the stale ranges of each keyspace from an old ledger row. They are the third of its seven
+ * lists. The ledger does not say whether an owner has been lost since, so the first update keeps
+ * all foreign rows. */
 static void read_ledger(coordinator *c, reader *in, arena *a)
 {
     enum { LISTS = 7, STALE_LIST = 2 };
@@ -84,7 +85,8 @@ static void read_ledger(coordinator *c, reader *in, arena *a)
     in->bad = false;
 }
 
-/* Ignores a row that is older than the record. */
+/* Passes a row of system.ilion_state to `read`, unless the row is missing or older than the
+ * record. */
 static int co_fn load_row(coordinator *c, request *rq, const char *key, row_reader *read)
 {
     const local_state from = {c->storage, current_schema(c, c->home), c->info->partitioner};

@@ -3,9 +3,10 @@
 #include "coordinator/holdings/holdings.h"
 #include "runtime/rare_path.h"
 
-/* ---- beginning ---- */
+/* ---- recording losses ---- */
 
-/* A restore must reach back to the first loss, so the earlier of two times stays. */
+/* Adds a loss, or merges it with a known one. A restore must reach back to the first loss, so the
+ * earlier time is kept. */
 static void merge_loss(loss_list *all, loss x)
 {
     for (size_t i = 0; i < all->n; i++) {
@@ -53,7 +54,7 @@ int64_t losses_latest_ms(const coordinator *c)
     return latest_ms;
 }
 
-/* ---- ending ---- */
+/* ---- removing losses ---- */
 
 static void remove_loss(loss_list *all, size_t i)
 {

@@ -18,15 +18,17 @@ typedef struct loss {
 } loss;
 typedef vec(loss) loss_list;
 
-/* These ignore expendable keyspaces, views and CDC logs. Call holdings_changed afterwards. */
+/* Records a loss of a table, or of each table of a keyspace. Expendable keyspaces, views and CDC
+ * logs are ignored. Call holdings_changed afterwards. */
 void losses_add(coordinator *c, const table *t, uint64_t change);
 void losses_add_keyspace(coordinator *c, const schema *s, const keyspace *ks, uint64_t change);
-/* The dead node stays in the ring, and may return with its rows. */
+/* Forgets the losses of a cancelled ring change: the dead node stays in the ring, and may return
+ * with its rows. */
 void losses_cancel_change(coordinator *c, uint64_t change);
 void losses_forget_dropped(coordinator *c, const schema *s);
 
-/* Durably ends the table's losses that were recorded after this time; 0: all of them. After a
- * failure, the background work saves that. */
+/* Durably removes the table's losses that were recorded after after_ms, or all of them if it is 0.
+ * If saving fails, the background work saves the change later. */
 int co_fn losses_end(coordinator *c, const uuid *table, int64_t after_ms, err_info *err);
 /* The time of the table's first loss, or 0 if it has none. */
 int64_t losses_find_ms(const coordinator *c, const uuid *table);

@@ -6,8 +6,8 @@
 #include "base/must.h"
 
 enum { FORMAT = 1 };
-/* Release 0.6.0 has two more states of leftovers, which are loaded as kept. The causes that it does
- * not know are stored together with CAUSE_UNMOVED, so that it asks for a repair. */
+/* Release 0.6.0 has two more states of leftovers, which are loaded as RANGE_KEPT. The causes that
+ * 0.6.0 does not know are stored together with CAUSE_UNMOVED, so that 0.6.0 asks for a repair. */
 enum {
     STATES_OF_0_6 = 32 | 64,
     CAUSES_AFTER_0_6 = CAUSE_ALTERED | CAUSE_UNSOURCED | CAUSE_UNHINTED
@@ -280,8 +280,9 @@ static holding decode_holding(reader *in, range_lists *seen, arena *a)
     return x;
 }
 
-/* Release 0.6.0 also gave its leftovers a cause, and a time in place of the epoch. */
-static holding without_compatibility(holding x, const ring_view *v)
+/* Converts a stored holding to its form in memory, without what is stored for release 0.6.0. That
+ * release also gave its leftovers a cause, and a time in place of the epoch. */
+static holding convert_stored_holding(holding x, const ring_view *v)
 {
     if (x.state & (STATES_OF_0_6 | RANGE_KEPT))
         return (holding){RANGE_KEPT, .ranges = x.ranges};
@@ -308,7 +309,7 @@ bool record_decode(holdings_record *r, bytes encoded)
         buf_bytes(&k->replication, rd_vbytes(&in));
         k->placed_us = rd_svint(&in);
         for (uint64_t n = rd_vint(&in); n && !in.bad; n--) {
-            const holding x = without_compatibility(decode_holding(&in, &seen, &a), &r->view);
+            const holding x = convert_stored_holding(decode_holding(&in, &seen, &a), &r->view);
             if (!in.bad)
                 record_add(r, k, &x);
         }

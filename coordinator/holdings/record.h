@@ -18,9 +18,10 @@ typedef enum range_state {
     RANGE_OWNED = 1,      /* this node is a replica; complete unless RANGE_INCOMPLETE is also set */
     RANGE_INCOMPLETE = 2, /* acknowledged writes may be missing */
     RANGE_PENDING = 4,    /* it becomes a replica in the change that is streaming */
-    RANGE_STALE = 8,      /* it has gained the range, and has yet to judge its old rows there */
+    /* The node has gained the range, and has yet to delete or accept its old rows there. */
+    RANGE_STALE = 8,
     /* Leftovers: rows from an earlier ownership, a failed change or an import. */
-    RANGE_COPIED = 16, /* they were streamed to the owners, or from them */
+    RANGE_COPIED = 16, /* the leftovers were streamed to the owners, or from them */
     RANGE_KEPT = 128,  /* the owners may lack some */
     RANGES_LEFT_OVER = RANGE_COPIED | RANGE_KEPT
 } range_state;
@@ -37,20 +38,22 @@ typedef enum range_cause {
     CAUSE_OLD_COPY = 128,  /* the node was started with allow_stale_data */
     CAUSE_SKIPPED = 256,   /* a scrub has given up corrupt rows that it could not restore */
     CAUSE_ALTERED = 512,   /* the replication has changed without a stream to this node */
-    CAUSE_UNSOURCED = 1024, /* it had no sound source, and another node keeps rows of it */
-    CAUSE_UNHINTED = 2048,  /* it has missed writes for which a coordinator has no hints */
-    /* Only beside another cause: a replica was lost, and no sound one has been found since. */
+    CAUSE_UNSOURCED = 1024, /* no replica was a reliable source, and another node has rows */
+    CAUSE_UNHINTED = 2048,  /* this node has missed writes for which there are no hints */
+    /* Set only together with another cause: a replica was lost, and no reliable source has been
+     * found since. */
     CAUSE_REPLICA_LOST = 4096,
     /* The node refuses reads of the range. */
     CAUSES_REFUSING = CAUSE_RING_CHANGE | CAUSE_SOURCES_DOWN | CAUSE_CORRUPTION | CAUSE_LOST_WRITES,
-    /* The node "owes" the range: it fetches it, and tells its peers so. */
+    /* The range is "owed": the node must fetch it, and reports that to its peers. */
     CAUSES_OWED = CAUSES_REFUSING | CAUSE_TORN_LOG | CAUSE_SKIPPED,
     CAUSES_FETCHED = CAUSES_OWED | CAUSE_ALTERED | CAUSE_UNSOURCED | CAUSE_UNHINTED,
     /* The range waits for a repair or a rebuild. */
     CAUSES_MANUAL = CAUSE_UNSTREAMED | CAUSE_UNMOVED | CAUSE_OLD_COPY,
-    /* The verdict reports that the node serves the range without its rows. */
+    /* The diagnosis reports that the node serves the range without its rows. */
     CAUSES_LACKING = CAUSE_UNMOVED | CAUSE_OLD_COPY | CAUSE_UNSOURCED,
-    /* The node has gained the range without its rows, so it is no sound source. */
+    /* The node has gained the range without its rows, so it is not a reliable source for other
+     * nodes. */
     CAUSES_UNSOUND =
         CAUSE_RING_CHANGE | CAUSE_SOURCES_DOWN | CAUSE_UNSTREAMED | CAUSE_UNMOVED | CAUSE_UNSOURCED
 } range_cause;
@@ -68,7 +71,7 @@ typedef struct holding {
     holding_part part; /* PART_ALL, unless it is incomplete */
     uuid table;        /* zeros, unless the part has one */
     unsigned causes;
-    int64_t since_s;   /* of an incomplete range; 0: unknown */
+    int64_t since_s;   /* of an incomplete range: later writes may be missing; 0: unknown */
     key_ranges ranges; /* of whole partitions */
     uint64_t epoch;    /* of a copied range: when it stopped being read here; 0: unknown */
     struct shared_ranges *shared;
@@ -81,10 +84,10 @@ typedef struct keyspace_holdings {
     vec(holding) all;
     /* Not stored. */
     uint64_t additions;
-    uint64_t inspected; /* the holdings_version at which the kept ranges were searched for rows */
+    uint64_t inspected; /* the holdings_version when the kept ranges were last searched for rows */
     bool keeps_rows;    /* the result */
     uint64_t awaited;   /* the holdings_version at which stale ranges began to wait for a replica */
-    bool awaits_down;   /* such a replica is down */
+    bool awaits_down;   /* an awaited replica is down */
 } keyspace_holdings;
 
 /* The ring changes that a node has missed and has gained ranges by. */
@@ -119,7 +122,7 @@ typedef struct holding_filter {
     holding_part part; /* record_ranges also selects PART_ALL, which includes the others */
     uuid table;
     unsigned causes;
-    uint64_t first_epoch; /* of copied ranges */
+    uint64_t first_epoch; /* selects copied ranges of this epoch or later */
 } holding_filter;
 #define STATES(x) (&(holding_filter){x})
 #define REFUSED_RANGES (&(holding_filter){RANGE_INCOMPLETE, .causes = CAUSES_REFUSING})
@@ -143,7 +146,7 @@ void record_remove(holdings_record *r, keyspace_holdings *k, const holding_filte
 void record_add(holdings_record *r, keyspace_holdings *k, const holding *x);
 /* Removes the holding that differs from x in nothing but its ranges. */
 void record_remove_exactly(holdings_record *r, keyspace_holdings *k, const holding *x);
-/* Makes the ranges kept leftovers, also those that were copied. */
+/* Marks the ranges as RANGE_KEPT, including the parts that were RANGE_COPIED. */
 void record_keep(holdings_record *r, keyspace_holdings *k, key_ranges ranges);
 /* Asserts the invariants 1 to 5 of holdings.h. */
 void record_check(const keyspace_holdings *k);

@@ -24,7 +24,7 @@ typedef struct truncation {
     int result;
 } truncation;
 
-/* A restore to a time before the logged one has the table's rows. */
+/* Logs a truncation with its time. A restore to an earlier time recovers the table's rows. */
 static void log_truncation(const truncation *x)
 {
     coordinator *c = x->c;

@@ -58,7 +58,8 @@ void co_fn member_dequeue(cas_member *m)
 
 /* ---- forming and ending ---- */
 
-/* A round has its leader's deadline, so the service levels must have the same timeout. */
+/* Whether a member can share the leader's Paxos round. A round has its leader's deadline, so their
+ * service levels must have the same timeout. */
 static bool are_compatible(const cas_member *leader, const cas_member *m)
 {
     const cas_request *a = leader->q, *b = m->q;

@@ -41,10 +41,10 @@ void co_fn reset_end(coordinator *c, const request *given, table_reset *x)
     schema_unref(s);
 }
 
-void co_fn reset_note_at_start(coordinator *c, request *rq, const table_reset *x)
+void co_fn reset_note_at_start(coordinator *c, request *rq, const table_reset *reset)
 {
     schema *s = coordinator_schema(c, rq->env);
-    const write_request w = record_of(s, rq, x);
+    const write_request w = record_of(s, rq, reset);
     if (w.n)
         batchlog_store_here(c, rq, &w);
     schema_unref(s);

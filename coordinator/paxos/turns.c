@@ -53,8 +53,9 @@ void turn_note_contention(const proposer *x)
         (uint32_t)least(LEASE_MIN_US + LEASE_PHASES * (now - x->begun_us), TURN_LEASE_MAX_US);
 }
 
-/* All coordinators should choose the same arbiter, so a replica is passed over only if its writes
- * have timed out or nearly so, and not for a lag that others may not see. */
+/* Whether a replica can be the arbiter. All coordinators should choose the same one, so a replica
+ * is skipped only if its writes have timed out or nearly so, and not for a lag that other
+ * coordinators may not see. */
 static bool can_arbitrate(const proposer *x, uint16_t at)
 {
     const ring *r = x->turn.ring;
@@ -78,8 +79,8 @@ static gather *ask_arbiter(const proposer *x, uint32_t lease_us, int64_t deadlin
     return g;
 }
 
-/* Asks the first replica that can be the arbiter and is reachable. Returns whether it has granted
- * the turn, and reports other nodes. */
+/* Requests the turn from the first reachable replica that can be the arbiter. Returns true if the
+ * arbiter has granted the turn and reports other competing nodes. */
 static bool co_fn request_turn(proposer *x, uint32_t lease_us)
 {
     const int64_t deadline = least(env_mono_us(x->rq->env) + lease_us, x->until_us);

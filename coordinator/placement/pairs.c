@@ -22,7 +22,8 @@ static unsigned next_unpaired(const ring *r, const replication *rep, const repli
     return i;
 }
 
-/* During a ring change, lists the replicas of both placements. Returns whether these differ. */
+/* Lists a token's replicas, during a ring change those of both placements. Returns whether the
+ * placements differ. */
 static bool find_all(const ring *r, const keyspace *ks, bytes token, replicas *ret)
 {
     uint16_t later[RING_NODES_MAX];
@@ -45,7 +46,8 @@ unsigned pairs_find_all_replicas(const ring *r, const keyspace *ks, bytes token,
     return all.n;
 }
 
-/* A replica that has yet to fetch a row cannot derive the updates that remove it from a view. */
+/* Whether one of the replicas has yet to fetch ranges. A replica that lacks a row cannot derive the
+ * updates that remove the row from a view. */
 static bool may_lack_rows(const ring *r, const replicas *all)
 {
     for (unsigned i = 0; i < all->n; i++)

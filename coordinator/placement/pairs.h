@@ -8,10 +8,10 @@
 #pragma once
 #include "gossip/ring.h"
 
-/* The endpoints that this node must write to (out has room for RING_NODES_MAX). While either token
- * moves or a replica of the row owes ranges, these are all replicas of the view. There are none if
- * this node is no longer a replica of the row. The ring must place the keyspace
- * (ring_replication). */
+/* Lists the view replicas that this node must write to, and returns their number (out has room for
+ * RING_NODES_MAX). While either token moves, or a replica of the row has yet to fetch ranges, these
+ * are all replicas of the view. There are none if this node is no longer a replica of the row. The
+ * ring must place the keyspace (ring_replication). */
 unsigned pairs_find_view_replicas(const ring *r, const keyspace *ks, bytes row_token,
                                   bytes view_token, uint16_t *out);
 /* The replicas of a token, pending ones included. */

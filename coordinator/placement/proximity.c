@@ -9,9 +9,9 @@
 enum {
     WEIGHT = 8, /* a new sample has the weight 1 / WEIGHT */
     SILENT_US = 200000,
-    STRAGGLER_FACTOR = 8, /* by which it is slower than most nodes */
-    /* A late write counts for this multiple of its duration, so a short hiccup is soon forgotten.
-     */
+    STRAGGLER_FACTOR = 8, /* a straggler is this many times slower than most nodes */
+    /* A late write is remembered for this multiple of its duration, so a short delay is soon
+     * forgotten. */
     LAG_MEMORY = 4,
     LAG_MEMORY_MAX_US = 10000000
 };
@@ -44,7 +44,7 @@ void proximity_set_ring(proximity *p, const ring *r)
 
 /* ---- writes ---- */
 
-/* NULL: r is an older ring, and the endpoint has left since. */
+/* Returns the endpoint's score, or NULL if r is an older ring and the endpoint has left since. */
 static proximity_score *find_score(const proximity *p, const ring *r, uint16_t endpoint)
 {
     if (r == p->ring)

@@ -25,10 +25,12 @@ typedef struct proximity_score {
     float mean_us;         /* weighted towards the latest; 0: no sample */
     float ranked_us;       /* mean_us at the last update */
     int64_t unanswered_us; /* when an overdue read was sent, if no answer has followed; else 0 */
-    /* Of writes. One at a time is watched, so that a delay shows before the write times out. */
-    int64_t watched_us;            /* when it began; 0: there is none */
-    int64_t ended_us, took_us;     /* of the last write that ended */
-    int64_t lag_us, lags_until_us; /* the duration of the slowest late one, and when that expires */
+    /* Write latency. One write at a time is watched, so that a delay shows before the write times
+     * out. */
+    int64_t watched_us;        /* when the watched write began; 0: there is none */
+    int64_t ended_us, took_us; /* of the last write that ended */
+    /* The duration of the slowest late write, and until when it counts. */
+    int64_t lag_us, lags_until_us;
 } proximity_score;
 
 typedef struct proximity {
@@ -36,7 +38,7 @@ typedef struct proximity {
     const ring *ring; /* the worker's current ring, which `scores` is indexed by; borrowed */
     proximity_score *scores;
     int64_t update_us, reset_us; /* when each is due */
-    int64_t lags_until_us;       /* the latest of the scores */
+    int64_t lags_until_us;       /* the latest lags_until_us of all scores */
 } proximity;
 
 /* Call it before the worker releases its previous ring. NULL frees the scores. */
@@ -54,7 +56,8 @@ bool proximity_is_silent(const proximity *p, const ring *r, uint16_t endpoint);
 void proximity_sort(proximity *p, const ring *r, int64_t now, uint16_t *list, unsigned n);
 
 /* ---- writes; these work also if the dynamic snitch is off, and with an older ring ---- */
-/* Each write that has begun must end, whatever its outcome. */
+/* Report the start and the end of a write to an endpoint. Each write that has begun must be ended,
+ * whatever its outcome. */
 void proximity_begin_write(proximity *p, const ring *r, uint16_t endpoint, int64_t now);
 void proximity_end_write(proximity *p, const ring *r, uint16_t endpoint, int64_t begun_us,
                          int64_t now);
@@ -66,8 +69,8 @@ bool proximity_has_stragglers(const proximity *p, int64_t now);
 /* Whether the endpoint lags, and its current or last write has taken at least limit_us. */
 bool proximity_is_stalled(const proximity *p, const ring *r, uint16_t endpoint, int64_t now,
                           int64_t limit_us);
-/* Whether a write to the endpoint has ended so recently that it cannot have been silent for long.
- */
+/* Whether a write to the endpoint has ended very recently, which shows that the endpoint cannot
+ * have been silent for long. */
 bool proximity_is_current(const proximity *p, const ring *r, uint16_t endpoint, int64_t now);
 /* Moves the impaired replicas to the end, the worst one last. The others keep their order. */
 void proximity_demote_impaired(const proximity *p, const ring *r, int64_t now, uint16_t *list,

@@ -1,6 +1,6 @@
-/* Which replicas an index read asks, and which of its clauses go to them.
+/* Chooses the replicas of an index read, and the clauses that are sent to them.
  *
- * A single replica gets all of them, and plans the read itself. Several replicas must all read the
+ * A single replica gets all clauses, and plans the read itself. Several replicas must all read the
  * same index, and must ignore the other clauses: each of two conditions may hold on a different
  * replica, which alone has received that write. So the coordinator first asks a replica for its
  * most selective clause. The answer only affects the cost, so it is not awaited for long. */
@@ -12,8 +12,8 @@
 #include "coordinator/replicas/gather.h"
 
 enum {
-    ASKED_MAX = 2, /* so that one slow replica delays nothing */
-    PATIENCE = 20  /* the choice may take this fraction of the read timeout */
+    ASKED_MAX = 2, /* two replicas are asked, so that a slow one causes no delay */
+    PATIENCE = 20  /* the choice may take 1 / PATIENCE of the read timeout */
 };
 
 /* ---- replicas ---- */
@@ -121,8 +121,8 @@ unsigned co_fn coordinate_index_choice(coordinator *c, request *rq, const read_r
                : ask_replicas(c, &own, &p, q->command);
 }
 
-/* It returns q without suspending, so the read that follows sees the same ring and replication.
- * That read also reports the errors of the plan. */
+/* If it returns q, it has not suspended, so the read that follows sees the same ring and
+ * replication. That read also reports any planning error. */
 const read_request *read_choose_index(coordinator *c, request *rq, const read_request *q)
 {
     ring *r = current_ring(c, rq->env);

@@ -60,7 +60,7 @@ static bool meets_every_quorum(const spread *x)
     return !plan_set_enough(&x->of->read->plan, &x->other, lack, n, &counted);
 }
 
-/* The end of a wait that the read can do without. */
+/* Returns the deadline for an optional wait: a twentieth of the read's remaining time. */
 static int64_t brief_deadline(const spread *x)
 {
     const int64_t now_us = env_mono_us(x->rq->env);

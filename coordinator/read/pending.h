@@ -2,12 +2,13 @@
  *
  * A failed write may have reached the replicas that answer a read, but not a pending replica that
  * had already streamed its range. A read in the other placement would then miss what an earlier
- * read has returned. So a read prefers the replicas that are in both placements. If those that
- * answered are no quorum of the other placement, it stores its result there before it returns.
- * A pending replica that does not answer fails the read only if a quorum could lack the result. So
- * at replication factor 2, the replica that stays is enough.
+ * read has returned. So a read prefers the replicas that are in both placements. If the replicas
+ * that answered are not a quorum of the other placement, the read writes its result to that
+ * placement before it returns. A pending replica that does not answer fails the read only if a
+ * quorum could lack the result. So at replication factor 2, the replica that stays is enough.
  *
- * A scan does that only if its replicas differed, because it would otherwise copy every row.
+ * A scan writes its result only if its replicas differed, because it would otherwise copy every
+ * row.
  *
  * Thread: any worker.
  */

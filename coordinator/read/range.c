@@ -6,7 +6,7 @@
  * number of nodes, not on their tokens.
  *
  * Both kinds of merging can leave a read without a spare replica. That is allowed only if its
- * replicas look sound. If one of them is slow or fails nevertheless, the rest of the range is cut
+ * replicas look healthy. If one of them is slow or fails nevertheless, the rest of the range is cut
  * again, so that every read keeps a spare. */
 #include <sys/param.h>
 
@@ -29,7 +29,7 @@ enum {
 
 typedef struct piece {
     bytes from, to; /* storage keys; null: the ring's end */
-    unsigned token; /* that it begins with */
+    unsigned token; /* the index of the piece's first token */
     read_command command;
     replicated_read read;
     read_result *result;
@@ -97,7 +97,8 @@ static int plan_token(range_read *x, request *rq, unsigned token, replica_plan *
     return plan_make(ret, rq, r->n_tokens ? r->tokens[token % r->n_tokens].token : BYTES_EMPTY);
 }
 
-/* Lists the replicas that a read can rely on. One that owes ranges may refuse it. */
+/* Lists the replicas that a read can rely on. A replica that has yet to fetch ranges may refuse the
+ * read, and is omitted. */
 static unsigned list_usable(const replica_plan *p, uint16_t *out)
 {
     unsigned all = plan_read_order(p, out), n = 0;
@@ -107,7 +108,7 @@ static unsigned list_usable(const replica_plan *p, uint16_t *out)
     return n;
 }
 
-static bool are_sound(const range_read *x, const uint16_t *replicas, unsigned n)
+static bool are_healthy(const range_read *x, const uint16_t *replicas, unsigned n)
 {
     env *e = x->rq->env;
     const proximity *p = current_proximity(x->c, e);
@@ -120,8 +121,8 @@ static bool are_sound(const range_read *x, const uint16_t *replicas, unsigned n)
     return true;
 }
 
-/* Leaves the read with the usable replicas that hold both pieces. False: they are too few, or it
- * would lose a spare replica that it may need. */
+/* Restricts `read` to the usable replicas that also hold the piece `with`. Returns false if they
+ * are too few, or if the read would lose a spare replica that it may need. */
 static bool hold_both(const range_read *x, replicated_read *read, const replicated_read *with)
 {
     replica_plan *p = &read->plan;
@@ -141,7 +142,7 @@ static bool hold_both(const range_read *x, replicated_read *read, const replicat
     const unsigned most = MAX(list_usable(p, usable), list_usable(other, usable));
     const unsigned kept = list_usable(&merged, usable);
     const bool loses_spares = counted == p->need && kept < most;
-    if (loses_spares && (x->keeps_spares || !are_sound(x, usable, kept)))
+    if (loses_spares && (x->keeps_spares || !are_healthy(x, usable, kept)))
         return false;
     read->omits_spares |= loses_spares || with->omits_spares;
     if (n < p->n) {
@@ -322,7 +323,7 @@ static bool has_given_up(const range_read *x)
            x->pieces[x->failed_at].read.omits_spares;
 }
 
-/* Makes the scan go on at this piece, with a spare replica for every read. */
+/* Makes the scan continue at the piece `from`, with a spare replica for every read. */
 static void cut_again(range_read *x, const piece *from)
 {
     REACHED("a scan is cut again to have spare replicas");

@@ -53,7 +53,7 @@ static int co_fn read_only_here(coordinator *c, request *rq, const read_request 
 }
 
 /* Reads from several replicas: x's partition, or a token range if x is NULL. Returns RING_CHANGED
- * if they may no longer be the replicas. */
+ * if the ring has changed meanwhile, so that the nodes may no longer be the replicas. */
 static int co_fn read_of_others(coordinator *c, request *rq, const read_request *q,
                                 const replicated_read *x, read_result **ret)
 {
@@ -69,8 +69,8 @@ static int co_fn read_of_others(coordinator *c, request *rq, const read_request 
     return r;
 }
 
-/* One attempt. A range starts somewhere; where one node has every token, it does not matter where.
- */
+/* Makes one attempt at a read, on this node or on the replicas. If one node has every token, the
+ * read is planned without a token. */
 static int co_fn read_replicas(coordinator *c, request *rq, const read_request *q,
                                read_result **ret)
 {
@@ -97,8 +97,8 @@ static int co_fn read_replicas(coordinator *c, request *rq, const read_request *
 
 /* ---- admit ---- */
 
-/* After an attempt that ended with r and began at mark_us: returns 0 once the next one may begin.
- */
+/* Waits until a read may be repeated, and then returns 0. The previous attempt began at mark_us and
+ * ended with the code r. */
 __attribute__((cold)) static int co_fn await_next_attempt(coordinator *c, request *rq,
                                                           const read_request *q, int r,
                                                           int64_t mark_us)
@@ -113,8 +113,8 @@ __attribute__((cold)) static int co_fn await_next_attempt(coordinator *c, reques
     return r == ERR_TIMEOUT ? time_out(rq, q->cl) : r;
 }
 
-/* This is the only place that repeats a whole read: after a ring change, or when it was too large
- * for the memory that it had. All attempts share the request's time. */
+/* This is the only place that repeats a whole read: after a ring change, or when the read was too
+ * large for its memory. All attempts share the request's time. */
 int co_fn read_admitted(coordinator *c, request *rq, const read_request *asked, read_result **ret)
 {
     const read_request *q = asked;
@@ -147,7 +147,8 @@ static int co_fn prepare_read(coordinator *c, request *rq, const read_request *q
     return r == 0 && consistency_is_serial(q->cl) ? paxos_before_serial_read(c, rq, q) : r;
 }
 
-/* What the earlier reads of the request have left of tombstone_failure_threshold; 0: no limit. */
+/* Returns the part of tombstone_failure_threshold that the request's earlier reads have not used,
+ * or 0 if there is no limit. */
 static uint32_t tombstones_left(const coordinator *c, const read_request *q)
 {
     const uint32_t max = c->tombstones_max, before = q->command->tombstones_before;
@@ -156,7 +157,8 @@ static uint32_t tombstones_left(const coordinator *c, const read_request *q)
     return before < max ? max - before : 1;
 }
 
-/* Returns the command if it needs no limit or has this one, and else its limited copy in `own`. */
+/* Returns a command whose tombstone limit is `max`: cmd itself if it needs no change, or else a
+ * copy in `own`. */
 static const read_command *limit_tombstones(coordinator *c, request *rq, const read_command *cmd,
                                             uint32_t max, read_command *own)
 {
@@ -187,7 +189,7 @@ static int co_fn read_in_stages(coordinator *c, request *rq, const read_request 
     r = read_admitted(c, rq, &q, ret);
     if (r == 0 && (*ret)->more)
         r = read_protect_short(c, rq, &q, ret);
-    /* Other replicas know only of their own read. */
+    /* A replica counts only the tombstones of its own read, so the result is checked here too. */
     if (r == 0 && max && (*ret)->tombstones >= max)
         r = read_fail_for_tombstones(c, rq, q.cl);
     return r;

@@ -13,23 +13,22 @@
 enum {
     WINDOW_MAX_BYTES = 16 << 20, /* more reads at a time would only delay each other */
     FIRST_USUAL_BYTES = 1 << 20,
-    SLOW_PART = 8, /* of its timeout: a read that runs longer has had too much company */
+    SLOW_READ_DIVISOR = 8, /* a read is slow if it takes longer than its timeout divided by this */
     SLOTS_MIN = 4,
-    ANSWER_BYTES =
-        512 << 10, /* with a part of the rows: what it takes to build and send an answer */
+    ANSWER_BYTES = 512 << 10, /* an answer needs this plus 1 / ANSWER_PART of its rows' size */
     ANSWER_PART = 8,
     KNOWN_LARGE = 2048,
-    LONG_REQUEST_BYTES = 1 << 20, /* a request that has read as much, and goes on, is long */
+    LONG_REQUEST_BYTES = 1 << 20, /* a request that continues after reading this much is long */
 };
 
 struct read_queue {
     env *env;
-    memory_waiter line;   /* the queue's entry, while `lacking` is not 0 */
+    memory_waiter line;   /* the queue's place in the line for memory, while `lacking` is not 0 */
     unsigned lacking;     /* waiting requests that lack memory */
-    ticket_queue tickets; /* of read_admission; those that run hold the slots */
+    ticket_queue tickets; /* of read_admission; the running tickets hold the slots */
     unsigned slots;
     unsigned running; /* requests that hold a slot */
-    unsigned early;   /* those of them that are ADMISSION_EARLY */
+    unsigned early;   /* running requests that are ADMISSION_EARLY */
     unsigned starved; /* flows that have waiting requests, and no admitted one in a slot */
     struct flow {
         unsigned waiting, admitted;
@@ -37,9 +36,9 @@ struct read_queue {
     struct last_read {
         int64_t ended_us;
         unsigned shares;
-    } last_reads[1 + SHARE_LEVELS_MAX]; /* the last large one of each share class */
-    size_t usual_bytes;                 /* what recent large reads have held at their end */
-    uint32_t known_large[KNOWN_LARGE];  /* hashes of reads that were too large for their cap */
+    } last_reads[1 + SHARE_LEVELS_MAX]; /* the last large read of each share class */
+    size_t usual_bytes; /* the average memory that recent large reads held at their end */
+    uint32_t known_large[KNOWN_LARGE]; /* hashes of reads that were too large for their cap */
 } __attribute__((aligned(64)));
 
 static bool retry_waiters(memory_waiter *w);
@@ -59,7 +58,8 @@ read_queue *read_queues_new(const env *home)
 
 /* ---- slots ---- */
 
-/* Half of the shared memory is left for the answers that are being sent. */
+/* Returns the memory for one worker's admitted reads. Half of the shared memory is left for the
+ * answers that are being sent. */
 static size_t window_bytes(const request *rq)
 {
     return MIN(rq->account->budget->shared_max / 2 / rq->env->workers, WINDOW_MAX_BYTES);
@@ -102,7 +102,8 @@ static void return_slot(read_queue *q, read_admission *t)
     count_in_flow(q, t, 0, -1);
 }
 
-/* Notes the end of a large read. Returns whether one with more shares has ended while it ran. */
+/* Records the end of a large read. Returns whether a large read of a class with more shares has
+ * ended while this one ran. */
 static bool note_last_read(read_queue *q, const request *rq)
 {
     const work_share *s = &rq->account->share;
@@ -114,30 +115,31 @@ static bool note_last_read(read_queue *q, const request *rq)
     return false;
 }
 
-/* After a large read that has succeeded. The slots follow the memory that such reads take, and grow
- * by one at a time while they end soon. The time of a read that its level has slowed says nothing
- * about the load. */
+/* Adjusts the number of slots after a successful large read. The number is limited by the memory
+ * that large reads take, and grows by one at a time while they finish quickly. A read that its
+ * service level has slowed is ignored, because its duration says nothing about the load. */
 static void adapt_slots(read_queue *q, const request *rq, size_t bytes)
 {
     if (note_last_read(q, rq))
         return;
     const int64_t took_us =
         ticket_note_success(&q->tickets, &rq->work->admission.ticket, env_mono_us(rq->env));
-    const bool was_slow = took_us > rq->work->limit.timeout_us / SLOW_PART;
+    const bool was_slow = took_us > rq->work->limit.timeout_us / SLOW_READ_DIVISOR;
     const unsigned wanted =
         was_slow ? q->slots - 1 : q->slots + (q->early >= q->slots / 2 || q->running >= q->slots);
     q->usual_bytes = (q->usual_bytes * (TICKET_SAMPLES - 1) + bytes) / TICKET_SAMPLES;
     q->slots = (unsigned)MAX(MIN(wanted, window_bytes(rq) / q->usual_bytes), SLOTS_MIN);
 }
 
-/* When a large read that has no slot yet gives up. */
+/* Returns the time at which a large read stops waiting for a slot. */
 static int64_t give_up_us(const request *rq)
 {
     const int64_t deadline = request_wait_deadline(rq);
     return deadline - (deadline - env_mono_us(rq->env) + rq->work->limit.waited_us) / 4;
 }
 
-/* A scan is seldom small, so it may take any free slot. */
+/* Whether a read may take a slot before its size is known. A scan is seldom small, so it may take
+ * any free slot. */
 static bool may_start_early(const read_queue *q, const request *rq, const read_command *cmd)
 {
     return q->running < q->slots && (q->early < q->slots / 2 || !cmd->key.p) &&
@@ -166,16 +168,17 @@ static uint32_t hash_read(const read_command *cmd)
     return (uint32_t)hash | 1;
 }
 
-static uint32_t *place_of(read_queue *q, uint32_t hash)
+static uint32_t *known_large_entry(read_queue *q, uint32_t hash)
 {
     return &q->known_large[hash / 2 % KNOWN_LARGE];
 }
 
-/* In an overload, the capped attempts of reads that will give up would take most of the time. */
+/* Whether the same read was too large for its cap before. Such a read skips its capped attempt: in
+ * an overload, the attempts of reads that later give up would take most of the time. */
 static bool is_known_large(read_queue *q, const read_command *cmd)
 {
     const uint32_t hash = hash_read(cmd);
-    return *place_of(q, hash) == hash;
+    return *known_large_entry(q, hash) == hash;
 }
 
 /* ---- the queue ---- */
@@ -199,7 +202,8 @@ static read_admission *first_waiter(const read_queue *q)
     return list_empty(&q->tickets.waiting) ? NULL : admission_of(q->tickets.waiting.next);
 }
 
-/* Wakes the request, and the first waiter, which sets the timer for the slots anew. */
+/* Takes a request out of the queue with the state `next`, and wakes it. Also wakes the first
+ * waiter, which sets the timer for the slots again. */
 static void dequeue(read_queue *q, env *e, read_admission *t, admission_state next)
 {
     list_remove(&t->ticket.link);
@@ -214,8 +218,8 @@ static void dequeue(read_queue *q, env *e, read_admission *t, admission_state ne
 }
 
 /* Gives the free slots to the first requests whose memory is available. A flow that has no slot
- * gets one more. The wait is excused while requests lack memory that unsent answers hold. That
- * includes the reads in the slots. */
+ * gets an extra one. The wait does not count against timeouts while requests, including the reads
+ * in the slots, lack memory that unsent answers hold. */
 static void admit_waiters(read_queue *q, env *e)
 {
     while (env_mono_us(e) >= ticket_stuck_at_us(&q->tickets))
@@ -227,7 +231,7 @@ static void admit_waiters(read_queue *q, env *e)
         l = l->next;
         if (q->running >= q->slots && q->flows[t->flow].admitted)
             continue;
-        if (t->read_bytes) /* it already holds rows */
+        if (t->read_bytes) /* the request already holds rows */
             account_promise_overdraft(a, t->bytes);
         const bool has_share = a->promised >= a->held + t->bytes || account_fits(a, t->bytes) ||
                                !a->budget->reserve_taken || a->has_reserve;
@@ -235,14 +239,15 @@ static void admit_waiters(read_queue *q, env *e)
         if (!t->lacks_memory)
             dequeue(q, e, t, ADMISSION_GRANTED);
         else if (has_share && !a->budget->reserve_turn)
-            break; /* the process is at its ceiling, which holds for the others too */
+            break; /* the process is at its memory ceiling, which blocks the other waiters too */
     }
     const memory_account *first = first_waiter(q) ? first_waiter(q)->account : NULL;
     memory_waiter_excuse(e, &q->line,
                          first && first->budget->waiting && account_awaits_readers(first));
 }
 
-/* The admitted reads have their promises, so the line can go on. */
+/* The callback of the line for memory: admits the waiters that now fit. Their memory is then
+ * promised, so it returns false to let the line continue. */
 static bool retry_waiters(memory_waiter *w)
 {
     read_queue *q = container_of(w, read_queue, line);
@@ -250,15 +255,15 @@ static bool retry_waiters(memory_waiter *w)
     return false;
 }
 
-/* For how long the queue's waits have been excused in all. */
+/* Returns the total waiting time in this queue that has not counted against timeouts. */
 static int64_t excused_us(read_queue *q)
 {
     return memory_waiter_excuse(q->env, &q->line, q->line.excused_since_us);
 }
 
-/* A few very large reads must not make every other one wait for as much memory. The holder of the
- * budget's reserve does not wait for a slot, because the reads in the slots may be waiting for it.
- */
+/* Queues a request for a slot and for the memory of a usual read. That amount is capped, so that a
+ * few very large reads do not make every other read wait for as much. The holder of the budget's
+ * reserve does not wait for a slot, because the reads in the slots may be waiting for it. */
 static void enqueue(read_queue *q, const request *rq, read_admission *t)
 {
     memory_account *a = rq->account;
@@ -277,7 +282,8 @@ static void enqueue(read_queue *q, const request *rq, read_admission *t)
     admit_waiters(q, rq->env);
 }
 
-/* The first waiter also wakes for what gives no signal: a read that gets stuck, and the ceiling. */
+/* Waits until the request is admitted or gives up. The first waiter also wakes for two events that
+ * send no signal: a read gets stuck, or memory use falls below the ceiling. */
 static void co_fn await_slot(read_queue *q, const request *rq, read_admission *t)
 {
     env *e = rq->env;
@@ -307,7 +313,7 @@ int co_fn read_queue_wait(coordinator *c, const request *rq, const read_request 
         return request_reserve_refused(rq);
     *rq->err = (err_info){0};
     t->hash = hash_read(asked->command);
-    *place_of(q, t->hash) = t->hash;
+    *known_large_entry(q, t->hash) = t->hash;
     REACHED("a large read asks for admission");
     TRACE(rq, "Waiting for the admission of a large read");
     if (env_mono_us(rq->env) >= give_up_us(rq)) {
@@ -370,12 +376,12 @@ void read_queue_leave(coordinator *c, const request *rq)
     if (is_large && !rq->err->code)
         adapt_slots(q, rq, a->held - t->held_before);
     if (!is_large && !rq->err->code && t->state == ADMISSION_GRANTED)
-        *place_of(q, t->hash) = 0;
+        *known_large_entry(q, t->hash) = 0;
     if (!list_empty(&t->ticket.link))
         return_slot(q, t);
     if (is_large)
         t->read_bytes += a->held - t->held_before;
-    if (is_large && !rq->err->code) /* it frees its rows only by sending them */
+    if (is_large && !rq->err->code) /* the request frees its rows only by sending them */
         account_grant(a, ANSWER_BYTES + (a->held - t->held_before) / ANSWER_PART);
     if (!list_empty(&q->tickets.waiting))
         admit_waiters(q, rq->env);

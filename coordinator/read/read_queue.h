@@ -30,7 +30,7 @@
 
 typedef struct read_queue read_queue;
 
-/* Returns an array, which free() releases. */
+/* Allocates the read queues of all workers as one array. Release it with free(). */
 read_queue *read_queues_new(const env *home);
 
 /* Whether the request is a client's read, for which the next three functions may be called. */
@@ -38,10 +38,11 @@ static inline bool read_queue_applies(const request *rq)
 {
     return rq->work && rq->work->limit.only_reads && rq->account;
 }
-/* These two surround a read with all its attempts. The first waits if the same read was large
- * before. ERR_TIMEOUT: it has given up, and must only leave. */
+/* Call read_queue_enter before a read's first attempt, and read_queue_leave after its last.
+ * read_queue_enter waits if the same read was large before. If it returns ERR_TIMEOUT, do not read,
+ * but still call read_queue_leave. */
 int co_fn read_queue_enter(coordinator *c, const request *rq, const read_request *asked);
 void read_queue_leave(coordinator *c, const request *rq);
-/* After an attempt has ended with ERR_NEEDS_MEMORY: waits until the read can be repeated. Errors:
- * ERR_TIMEOUT, and those of request_reserve. */
+/* Waits until a read can be repeated after an attempt has ended with ERR_NEEDS_MEMORY. Returns
+ * ERR_TIMEOUT or an error of request_reserve on failure. */
 int co_fn read_queue_wait(coordinator *c, const request *rq, const read_request *asked);

@@ -31,17 +31,18 @@
 #include "runtime/trace.h"
 
 enum {
-    READ_PATIENCE = 20,   /* a replica's read is slow after at most this fraction of the timeout */
-    QUEUED_PATIENCE = 4,  /* plus this fraction of the time that the request has queued */
-    REPAIR_PATIENCE = 100 /* its repair is slow after this fraction of the time that is left */
+    READ_PATIENCE = 20,   /* a read is slow after at most 1 / READ_PATIENCE of the timeout */
+    QUEUED_PATIENCE = 4,  /* plus 1 / QUEUED_PATIENCE of the time that the request has queued */
+    REPAIR_PATIENCE = 100 /* a read repair is slow after 1 / REPAIR_PATIENCE of the time left */
 };
-enum { SCANS_WITHOUT_DIGESTS = 16 }; /* that must agree after a mismatch */
+/* After a mismatch, this many scans must agree before scans use digests again. */
+enum { SCANS_WITHOUT_DIGESTS = 16 };
 
 typedef struct read_answer {
     uint16_t endpoint;
     uint8_t digest[16];
     read_result *data; /* NULL: only a digest */
-    mutations lacking; /* what read repair writes to it */
+    mutations lacking; /* what read repair writes to this replica */
 } read_answer;
 
 typedef struct reading {
@@ -50,12 +51,12 @@ typedef struct reading {
     const replicated_read *q;
     bytes question; /* the command, in the gather's memory */
     gather *replies;
-    arena large;            /* for large answers, which a read that must be repeated frees */
+    arena large;            /* holds large answers; freed if the read must be repeated */
     uint16_t *order;        /* whom to ask, best first */
     unsigned n_order, next; /* next: the first not asked yet */
     read_answer *answers;
     unsigned n_answers;
-    int64_t patience_us;    /* until one more replica is asked; 0: it is asked from the start */
+    int64_t patience_us;    /* the wait before one more replica is asked; 0: no wait */
     int64_t slowest_us;     /* of these */
     unsigned failures;      /* replicas that said that they cannot, or answered with garbage */
     bool *unable;           /* by endpoint: it has failed after a mismatch. NULL: none has */
@@ -67,7 +68,7 @@ typedef struct reading {
 
 /* ---- asking ---- */
 
-/* From now on, the replicas are asked for all values. */
+/* Changes the read so that the replicas return all values, including unselected ones. */
 static void ask_for_all_values(reading *x)
 {
     if (!x->q->command->valued)
@@ -310,8 +311,8 @@ static void put_answered_first(reading *x)
     memcpy(x->order + x->next, others, n * sizeof *others);
 }
 
-/* Asks for the data of those that sent only a digest, or omitted values that are needed now. Other
- * replicas stand in for them as in the first round. */
+/* Asks again for the data of the replicas that sent only a digest, or omitted values that are
+ * needed now. Other replicas replace slow ones as in the first round. */
 static int co_fn fetch_data(reading *x)
 {
     gather *first = x->replies;
@@ -358,8 +359,8 @@ static bool is_unrepaired(const reading *x, const gather *g, uint16_t endpoint)
     return has_answered(x, endpoint) && repair_state(g, endpoint, REPLY_ANSWERED) != REPLY_ANSWERED;
 }
 
-/* Whether enough replicas have the result. One that was not read counts once it has stored what the
- * unrepaired ones lack, because every other row is on all that were read. */
+/* Whether enough replicas have the result. A replica that was not read counts once it has stored
+ * what the unrepaired replicas lack, because every other row is on all replicas that were read. */
 static bool repaired_enough(const reading *x, const gather *g)
 {
     uint16_t who[RING_NODES_MAX];
@@ -382,8 +383,8 @@ static bool has_other_replicas(const reading *x, const gather *g)
     return plan_enough(&x->q->plan, who, n, &counted);
 }
 
-/* Sends what the unrepaired replicas lack to those that were not read. */
-static void repair_others(const reading *x, gather *g)
+/* Sends what the unrepaired replicas lack to the replicas that were not read. */
+static void repair_unread_replicas(const reading *x, gather *g)
 {
     mutations all = {0};
     for (const read_answer *of = x->answers; of < x->answers + x->n_answers; of++)
@@ -396,8 +397,9 @@ static void repair_others(const reading *x, gather *g)
             gather_ask(g, x->order[i], VERB_READ_REPAIR, repair);
 }
 
-/* Returns whether the repairs are still worth waiting for at `until`. */
-static bool co_fn repairs_outlast(const reading *x, gather *g, int64_t until)
+/* Waits for the read repairs until `until`. Returns true if too few have succeeded by then and some
+ * are still pending. */
+static bool co_fn await_repairs_until(const reading *x, gather *g, int64_t until)
 {
     while (!repaired_enough(x, g))
         if (gather_wait(g, until) < 0)
@@ -405,17 +407,18 @@ static bool co_fn repairs_outlast(const reading *x, gather *g, int64_t until)
     return false;
 }
 
-/* Other replicas soon stand in for a slow one. If they cannot, it gets half of the remaining time,
- * or all of it if the read cannot start again without it. */
+/* Waits for the read repairs. If a replica is slow, other replicas soon get its repair. If that is
+ * not enough, the slow replica gets half of the remaining time, or all of it if the read cannot
+ * start again without that replica. */
 static void co_fn await_repairs(const reading *x, gather *g)
 {
     const int64_t left_us = g->deadline - g->begun_us;
-    if (!repairs_outlast(x, g, g->begun_us + left_us / REPAIR_PATIENCE) || x->q->omits_spares)
+    if (!await_repairs_until(x, g, g->begun_us + left_us / REPAIR_PATIENCE) || x->q->omits_spares)
         return;
     if (x->n_answers < x->n_order)
-        repair_others(x, g);
-    if (repairs_outlast(x, g, g->begun_us + left_us / 2) && !has_other_replicas(x, g))
-        repairs_outlast(x, g, g->deadline);
+        repair_unread_replicas(x, g);
+    if (await_repairs_until(x, g, g->begun_us + left_us / 2) && !has_other_replicas(x, g))
+        await_repairs_until(x, g, g->deadline);
 }
 
 static int repair_failed(reading *x, const gather *g)
@@ -467,7 +470,8 @@ static int co_fn fetch_and_merge(reading *x, read_result **ret)
     return 0;
 }
 
-/* Finds what each replica lacks. Returns false if that takes a value that was omitted. */
+/* Computes what each replica lacks of the merged result. Returns false if a repair needs a value
+ * that the answers have omitted. */
 static bool find_lacking(reading *x, const read_result *merged)
 {
     bool is_complete = true;
@@ -499,8 +503,8 @@ static int64_t read_timeout_us(coordinator *c, const read_command *cmd)
     return cmd->key.p ? c->timeouts.read_us : c->timeouts.range_us;
 }
 
-/* How long the read waits before it asks one more replica. If it has queued, the replicas are
- * overloaded and all slow, and a further read would only add to that. */
+/* Returns how long the read waits before it asks one more replica. A read that has queued waits
+ * longer: the replicas are then overloaded and all slow, and a further read would only add load. */
 static int64_t patience_us(const reading *x, int64_t left_us)
 {
     const read_command *cmd = x->q->command;
@@ -545,7 +549,9 @@ static int co_fn store_on_pending(reading *x, const read_result *result)
                                 &(answered_read){x->q, result, who, n, x->replies->deadline});
 }
 
-/* Workers may overwrite each other's counts, which only changes what a few scans ask for. */
+/* Updates the number of the table's scans that must go without digests, after a scan's answers were
+ * compared. Workers may overwrite each other's counts, which only changes what a few scans ask
+ * for. */
 static void note_scan_compared(const reading *x, bool agree)
 {
     atomic_uint *counter = scans_without_digests(x);
@@ -554,8 +560,9 @@ static void note_scan_compared(const reading *x, bool agree)
         *counter = agree ? left - 1 : SCANS_WITHOUT_DIGESTS;
 }
 
-/* A command with several index clauses needs only one replica (index_choice.c). If speculation has
- * brought two answers, they may come from different indexes, so they cannot be merged. */
+/* Keeps only the last answer that has data. A command with several index clauses needs only one
+ * replica (index_choice.c). If speculation has brought two answers, they may come from different
+ * indexes, so they cannot be merged. */
 static void keep_one_answer(reading *x)
 {
     while (!x->answers[x->n_answers - 1].data)
@@ -614,7 +621,8 @@ static bool prepare_again(reading *x, int64_t deadline)
     return true;
 }
 
-/* A replica that stops for the size of its answer must not agree with one that has no more rows. */
+/* Returns a read whose digests also cover whether the result has ended early. A replica that stops
+ * at the size limit must not agree with one that has no more rows. */
 static const replicated_read *with_end_in_digests(const replicated_read *q, arena *a)
 {
     if (!q->command->max_bytes)
@@ -628,7 +636,8 @@ static const replicated_read *with_end_in_digests(const replicated_read *q, aren
     return own;
 }
 
-/* Release 0.7.0 cannot omit values, and pending replicas may get the result as a write. */
+/* Whether the read must include unselected values: release 0.7.0 cannot omit them, and pending
+ * replicas may get the result as a write. */
 static bool needs_all_values(const replica_plan *p)
 {
     for (unsigned i = 0; i < p->n; i++)

@@ -10,7 +10,7 @@ static bool is_short(const read_result *r)
     return r->more && r->differed && !r->live_rows;
 }
 
-static uint32_t widen(uint32_t limit, uint32_t extra)
+static uint32_t add_saturating(uint32_t limit, uint32_t extra)
 {
     return limit < UINT32_MAX - extra ? limit + extra : limit;
 }
@@ -25,8 +25,8 @@ static int co_fn read_wider(coordinator *c, request *rq, const read_request *q, 
     for (uint32_t extra = WIDENING; r == 0 && extra <= WIDER_MAX && is_short(*ret);
          extra *= WIDENING) {
         REACHED("a short read is repeated with wider limits");
-        wide.limit = widen(asked->limit, extra);
-        wide.partition_limit = widen(asked->partition_limit, extra);
+        wide.limit = add_saturating(asked->limit, extra);
+        wide.partition_limit = add_saturating(asked->partition_limit, extra);
         r = read_admitted(c, rq, &(read_request){q->keyspace, &wide, q->cl}, ret);
     }
     if (r < 0)

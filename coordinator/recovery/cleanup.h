@@ -5,12 +5,12 @@
 #pragma once
 #include "coordinator/coordinator.h"
 
-/* Every node is a replica of this role's partition (cql/auth/default_role.c), so it is no leftover.
- */
+/* The default role. Every node stores its partition (cql/auth/default_role.c), so cleanup must not
+ * delete it. */
 #define DEFAULT_ROLE "cassandra"
 
-/* nodetool cleanup. It takes a snapshot first if the owners may lack some of the rows, or are all
- * down. Local tables are left alone. */
+/* Runs nodetool cleanup on one table. It takes a snapshot first if the owners may lack some of the
+ * rows, or are all down. Local tables are left alone. */
 int co_fn cleanup_table(coordinator *c, request *rq, const uuid *table);
 /* The ranges that a cleanup would drop, in the request's arena. Returns their number. */
 int cleanup_foreign_ranges(coordinator *c, request *rq, const uuid *table, const key_range **ret);

@@ -32,7 +32,7 @@ typedef struct fetcher {
     /* Its current keyspace. */
     const keyspace_work *w;
     const source_state *states;
-    const survey *survey; /* NULL: none of its ranges needs one */
+    const survey *survey; /* NULL: no range of the keyspace needs a survey */
 } fetcher;
 
 /* ---- progress ---- */
@@ -108,7 +108,8 @@ static int64_t missing_since_s(const holding *h)
     return h->causes == CAUSE_TORN_LOG || h->causes == CAUSE_UNHINTED ? h->since_s : 0;
 }
 
-/* The same for all the holdings that the pull completes, such as those of two power failures. */
+/* Returns the earliest missing_since_s of all holdings that a pull for h completes, such as the
+ * holdings of two power failures. */
 static int64_t find_missing_since_s(const fetcher *x, const holding *h)
 {
     const keyspace_holdings *k = holdings_of(x->c, x->w->ks->name);
@@ -123,7 +124,8 @@ static int64_t find_missing_since_s(const fetcher *x, const holding *h)
     return since_s;
 }
 
-/* After CAUSE_ALTERED, the other replicas may be the ones that lack rows, so that is a repair. */
+/* Pulls a piece of a table from the other replicas. For CAUSE_ALTERED it repairs in both
+ * directions, because the other replicas may be the ones that lack rows. */
 static int co_fn pull(fetcher *x, const holding *h, const table *t, const ring_piece *p,
                       err_info *err)
 {
@@ -153,8 +155,8 @@ static void note_failure(fetcher *x, const table *t, const err_info *why)
             t->keyspace, t->name, why->text);
 }
 
-/* As in a ring change, an expendable keyspace does not wait for its few replicas, unless rows were
- * discarded here. */
+/* Whether a piece can be pulled now. As in a ring change, an expendable keyspace does not wait for
+ * replicas that are down, unless corrupt rows were discarded here. */
 static bool may_pull(fetcher *x, const holding *h, const ring_piece *p)
 {
     const keyspace *ks = x->w->ks;
@@ -195,7 +197,8 @@ static bool are_replicas_ready(const fetcher *x, const holding *h, key_range k)
            !(h->causes & CAUSE_UNSOURCED && key_ranges_find(s->stranded, k));
 }
 
-/* Whether no replica had the rows that a lost replica, or this node's disk, has taken along. */
+/* Whether the piece's rows are lost: they were on a lost replica or on this node's disk, and no
+ * other replica had them. */
 static bool are_rows_lost(const fetcher *x, const holding *h, const ring_piece *p, arena *a)
 {
     const holding_filter orphaned = {RANGE_INCOMPLETE, PART_ROWS, h->table, CAUSE_REPLICA_LOST};
@@ -208,7 +211,8 @@ static bool are_rows_lost(const fetcher *x, const holding *h, const ring_piece *
     return key_ranges_subtract(due, x->survey->sourced, a).n;
 }
 
-/* The replicas have given what they have. That proves nothing if the rows are on other nodes. */
+/* Marks a piece as complete after its pull. Also records a loss if no replica had the rows, and an
+ * unsourced range if the rows are on nodes that are not replicas. */
 static void end_fetch(fetcher *x, const holding *h, const table *t, const ring_piece *p, arena *a)
 {
     const key_range k = p->range;
@@ -262,7 +266,8 @@ static void co_fn fetch_holding(fetcher *x, const holding *h)
 
 /* ---- a pass ---- */
 
-/* Writes that were routed by the old replication may still reach its replicas. */
+/* Whether a fetch must wait, because writes that were routed by the old replication may still reach
+ * the old replicas. */
 static bool awaits_writes(const coordinator *c, const holding *h)
 {
     return h->causes & CAUSE_ALTERED &&
@@ -374,8 +379,8 @@ static void co_fn announce_repaired(fetcher *x)
     x->sums = (repair_sums){0};
 }
 
-/* Returns when nothing is left to fetch, or the node stops. Unsourced ranges can wait for days, so
- * the pause grows for them as after a failure. */
+/* Fetches until no range is left to fetch, or the node stops. Unsourced ranges can wait for days,
+ * so the pause between passes grows for them as after a failure. */
 static void co_fn fetch_all(coordinator *c)
 {
     fetcher x = {c};

@@ -1,4 +1,4 @@
-/* hints_space.c: gives up the hints for nodes that are down, before they take the space that this
+/* hints_space.c: deletes the hints for nodes that are down, before they take the space that this
  * node needs for writes. Those nodes fetch the writes instead (missed_writes.c). */
 #include "base/log_history.h"
 #include "coordinator/cluster/versions.h"
@@ -8,8 +8,8 @@
 #include "runtime/rare_path.h"
 #include "storage/flush/space.h"
 
-/* Of the disk. Fewer hints would free too little to be worth a repair. */
-#define LEAST_SHARE 0.01
+/* The smallest fraction of the disk for which hints are deleted. Less is not worth a repair. */
+#define DISK_FRACTION_MIN 0.01
 
 enum { CHECK_US = 1000000 };
 
@@ -22,8 +22,9 @@ static const endpoint *find_expendable(const hints *h, const ring *r, const uuid
     return will_fetch && !e->alive && !hint_store_is_pinned(h->store, host) ? e : NULL;
 }
 
-/* Whether space is tight, and those hints take more of it than is left for writes. */
-static bool are_in_the_way(const hints *h, const ring *r)
+/* Whether disk space is tight, and the hints that a repair can replace take more space than is left
+ * for writes. */
+static bool should_discard_hints(const hints *h, const ring *r)
 {
     uint64_t sum = 0, bytes;
     uuid host;
@@ -31,7 +32,7 @@ static bool are_in_the_way(const hints *h, const ring *r)
         sum += bytes && find_expendable(h, r, &host) ? bytes : 0;
     const double left = space_slack_share(h->c->storage);
     const double taken = left - space_slack_share_after(h->c->storage, sum);
-    return left < SPACE_TIGHT && taken > left && taken >= LEAST_SHARE;
+    return left < SPACE_TIGHT && taken > left && taken >= DISK_FRACTION_MIN;
 }
 
 /* Runs on a pool thread. */
@@ -64,7 +65,7 @@ static void co_fn check_space(void *arg)
     coordinator *c = arg;
     hints *h = c->hints;
     ring *r = coordinator_ring(c, c->home);
-    if (are_in_the_way(h, r) && env_offload_job(c->home, POOL_IO, shares_data_disk, h, NULL))
+    if (should_discard_hints(h, r) && env_offload_job(c->home, POOL_IO, shares_data_disk, h, NULL))
         discard_expendable(h, r);
     ring_unref(r);
 }

@@ -46,9 +46,10 @@ bool recovery_keeps_rows(const coordinator *c, const char *keyspace)
     return k && k->keeps_rows && record_overlaps(k, STATES(RANGE_KEPT), KEY_RANGE_ALL);
 }
 
-/* Returns 1 if it must be repeated. An inspection waits for a ring change to end, and then for the
- * writes that were routed by the old ring. */
-static int co_fn tend_leftovers(coordinator *c, err_info *err)
+/* Resolves the stale ranges, and searches the kept ranges for rows. Returns 1 if it must be called
+ * again. The search waits for a ring change to end, and then for the writes that were routed by the
+ * old ring. */
+static int co_fn process_leftovers(coordinator *c, err_info *err)
 {
     const int r = recovery_has_any(c, RANGE_STALE) ? discard_stale(c, false, err) : 0;
     const ring *now = holdings_ring(c);
@@ -68,7 +69,7 @@ void co_fn leftovers_loop(void *arg)
     for (int64_t pause_us = RETRY_US;;) {
         const uint64_t changes = c->holdings->changes;
         err_info err = {0};
-        const int r = tend_leftovers(c, &err);
+        const int r = process_leftovers(c, &err);
         const bool has_failed = r < 0 && r != ERR_CANCELLED;
         if (has_failed && pause_us == RETRY_US)
             log_task(c->home->log, "repair", LOG_WARN,
@@ -102,7 +103,8 @@ static int co_fn check_leaving(const keyspace_work *w, void *arg)
                                 w->ks->name, unstreamed);
 }
 
-/* Another node's ring change makes the record lag for a moment at each step, so this waits. */
+/* Retries for a while, because the record lags for a moment at each step of another node's ring
+ * change. */
 int co_fn recovery_check_leaving(coordinator *c, err_info *err)
 {
     const int64_t deadline = env_mono_us(c->home) + LAG_MAX_US;

@@ -1,11 +1,12 @@
-/* Each node has its own record of lost rows (holdings/losses.h). This file changes those of the
- * other members, when the operator accepts a loss and when this node leaves. */
+/* Each node has its own record of lost rows (holdings/losses.h). This file updates the records of
+ * the other members, when the operator accepts a loss and when this node leaves. */
 #include "coordinator/recovery/recovery_internal.h"
 #include "coordinator/replicas/gather.h"
 
 enum { ACTION_STORE, ACTION_END }; /* of ROWS_LOST */
 
-/* Empties the body. Release 0.7.0 does not know the verb, and records no losses. */
+/* Sends ROWS_LOST to the members that are up, waits for them, and empties `body`. It skips release
+ * 0.7.0, which does not know the verb and records no losses. */
 static int co_fn send_to_members(coordinator *c, buf *body, err_info *err)
 {
     arena a;

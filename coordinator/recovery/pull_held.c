@@ -12,8 +12,9 @@ typedef struct held_pull {
     unsigned causes;
 } held_pull;
 
-/* The ranges that a node which has joined without streaming has rebuilt from their former owners.
- * If another such node was rebuilt before, that one counts as a former owner, and has no rows. */
+/* Returns the ranges that this node, which has joined without streaming, has rebuilt from former
+ * owners that have rows. If another unstreamed node was rebuilt before, it counts as a former
+ * owner, and has no rows. */
 static key_ranges find_rebuilt(const keyspace_work *w, const survey *s)
 {
     arena *a = w->rq->arena;

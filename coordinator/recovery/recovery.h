@@ -30,32 +30,38 @@ void recovery_start(coordinator *c);
  * end. */
 void co_fn recovery_stop(coordinator *c);
 
-/* Before this node streams the ranges that it gains in a change: judges its old rows there. Returns
- * 1 if that has deleted rows, now or earlier. Writes that the change has already sent here may then
- * be gone too. ERR_CANCELLED: the change has ended, or a replica must return first. */
+/* Deletes or accepts this node's old rows in the ranges that it gains in a ring change. Call it
+ * before streaming them. Returns 1 if rows were deleted, now or earlier; writes that the change has
+ * already sent here may then be gone too. ERR_CANCELLED: the change has ended, or a replica must
+ * return first. */
 int co_fn recovery_prepare_stream(coordinator *c, uint64_t change, err_info *err);
-/* Whether the node is judging such rows. */
+/* Whether the node is now deciding on, or deleting, its old rows in ranges that it has gained. */
 bool recovery_is_discarding(const coordinator *c);
 
-/* Pulls the ranges that are incomplete for these causes from every member that has rows there, also
- * from its leftovers. Only a rebuild and a keyspace that was just empty may ask for that. */
+/* Pulls the ranges that are incomplete for these causes from every member that has rows there,
+ * including leftovers. That could revive deleted rows, so use it only for a rebuild, or for a
+ * keyspace that was just empty. */
 int co_fn recovery_pull_held(coordinator *c, const struct rebuild_scope *scope, unsigned causes,
                              err_info *err);
 
-/* Call them before and after a table's rows are imported as files. During a ring change, the second
- * returns when the new replicas have them. */
+/* Call these before and after SSTables are imported into a table. During a ring change,
+ * recovery_end_import returns when the new replicas have the imported rows. */
 void co_fn recovery_begin_import(coordinator *c, struct import_event *e);
 void co_fn recovery_end_import(coordinator *c, struct import_event *e);
 
-/* The handler of WRITES_MISSED. */
+/* Handles WRITES_MISSED, by which a coordinator reports writes that this node has missed and that
+ * have no hints. */
 int co_fn recovery_handle_missed_writes(void *arg, request *rq, const struct message *q,
                                         buf *reply);
 
-/* Ends all losses of the tables, on this node and on the members that are up. */
+/* Removes the tables' entries from the record of lost rows, on this node and on the members that
+ * are up. */
 int co_fn recovery_accept_losses(coordinator *c, table_list tables, err_info *err);
-/* Before this node leaves the ring: passes its losses to the members that are up. */
+/* Passes this node's record of lost rows to the members that are up. Call it before the node leaves
+ * the ring. */
 int co_fn recovery_hand_over_losses(coordinator *c, err_info *err);
-/* The handler of ROWS_LOST. */
+/* Handles ROWS_LOST, by which another member adds or removes entries in this node's record of lost
+ * rows. */
 int co_fn recovery_handle_lost_rows(void *arg, request *rq, const struct message *q, buf *reply);
 
 /* Whether the node has found rows of the keyspace in its kept ranges. */

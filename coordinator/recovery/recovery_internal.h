@@ -7,7 +7,7 @@ typedef struct recovery {
     bool auto_cleanup;
     co_mutex discarding;
     bool is_cleaning;
-    unsigned imports; /* that are running; automatic cleanup waits for them */
+    unsigned imports; /* the number of running imports; automatic cleanup waits for them */
 } recovery;
 
 /* The work on one keyspace's leftovers, by the ring and the schema as they were at its start. */
@@ -29,7 +29,7 @@ int co_fn recovery_each_keyspace(coordinator *c, unsigned states, keyspace_step 
 /* Whether any keyspace has a range in one of the states. */
 bool recovery_has_any(const coordinator *c, unsigned states);
 key_ranges work_ranges(const keyspace_work *w, unsigned states);
-/* The ranges without the partition that every node stores of the table, if there is one. */
+/* Returns the ranges minus the table's partition that every node stores, if it has one. */
 key_ranges work_spare_shared(const keyspace_work *w, const table *t, key_ranges r);
 /* Returns ERR_CANCELLED unless the conclusions that the work has drawn still hold. */
 int work_check(const keyspace_work *w);
@@ -44,12 +44,12 @@ const char *recovery_unstreamed_peer(const ring *r);
 
 /* ---- the steps and loops of the other files ---- */
 void co_fn fetch_loop(void *arg);
-/* Periodically reports writes for which no hint could be stored (missed_writes.c). */
+/* Starts the task that reports writes for which no hint could be stored (missed_writes.c). */
 void missed_writes_start(coordinator *c);
-/* Deletes hints when the data needs their space (hints_space.c). */
+/* Starts the task that deletes hints when writes need their disk space (hints_space.c). */
 void hints_space_start(coordinator *c);
-/* Judges the stale ranges. With needs_pending, returns ERR_CANCELLED if a pending one must wait.
- */
+/* Deletes or accepts the old rows in the stale ranges. With needs_pending, returns ERR_CANCELLED if
+ * a pending range must wait. */
 int co_fn discard_stale(coordinator *c, bool needs_pending, err_info *err);
 void co_fn leftovers_loop(void *arg);
 void co_fn cleanup_loop(void *arg);

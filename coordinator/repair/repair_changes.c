@@ -20,7 +20,7 @@ enum {
     PARTITION_COST_BYTES = 16 << 10,
     PARTITION_COST_US = 100,
     FEW_PARTITIONS = 16,
-    /* A write may reach another replica this much earlier, and a clock may be set by as much. */
+    /* The margin for a write that reached another replica earlier, and for a clock adjustment. */
     ARRIVAL_MARGIN_S = 60,
 };
 
@@ -102,8 +102,9 @@ static int by_prefix(const void *a, const void *b)
     return bytes_cmp(((const listed_partition *)a)->prefix, ((const listed_partition *)b)->prefix);
 }
 
-/* Leaves one entry of each partition that the replicas have not all listed alike. A pull ignores
- * the replicas that have not listed it, because they have nothing new to give. */
+/* Keeps one entry for each partition whose digest differs between the replicas, or that only some
+ * have listed. A pull ignores the replicas that have not listed a partition, because they have
+ * nothing new to give. */
 static void keep_differing(change_step *s)
 {
     uint32_t kept = 0;
@@ -192,8 +193,8 @@ int co_fn repair_changes(coordinator *c, const repair_part *p, repair_sums *sums
 
 /* ---- since a time ---- */
 
-/* A table without the commit log may have lost older writes too. A time in the future shows that
- * the clock was wrong. */
+/* Whether the repair may be limited to the changes after since_s. A table without durable writes
+ * may have lost older writes too, and a time in the future shows that the clock was wrong. */
 static bool may_rely_on_time(const coordinator *c, const repair_part *p, int64_t since_s)
 {
     return since_s && since_s <= env_now_us(c->home) / 1000000 && p->table->in->durable_writes;

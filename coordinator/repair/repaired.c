@@ -36,11 +36,12 @@ int64_t co_fn repaired_read_clocks(coordinator *c, request *rq, ring *r, const r
 
 /* ---- recording ---- */
 
-/* With only_purge_repaired_tombstones or tombstone_gc, storage must know which tombstones are
- * repaired: those written before the whole table was last repaired. The former option has a fixed
- * margin for clock skew, and the latter its propagation delay. With the latter, data without
- * another replica needs no repair. A node that is a replica of no range, as while its data center
- * is renamed, cannot repair the rows that it keeps, and the other former replicas may differ. */
+/* Reports to storage when the whole table was last repaired. With only_purge_repaired_tombstones or
+ * tombstone_gc, the tombstones written before then count as repaired.
+ * only_purge_repaired_tombstones has a fixed margin for clock skew, and tombstone_gc has its
+ * propagation delay. With tombstone_gc, data without another replica needs no repair. But a node
+ * that is a replica of no range, as while its data center is renamed, cannot repair the rows that
+ * it keeps, and the other former replicas may differ. */
 void co_fn repaired_update_storage(coordinator *c, request *rq, const table *t)
 {
     compaction_params p;

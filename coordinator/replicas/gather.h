@@ -10,9 +10,9 @@
  * request must be idempotent, and a caller that needs a dead node waits for the full timeout. A
  * replica that responds with an error is not asked again.
  *
- * While the request's account has a cap, so have the reads that it asks for. If one of them is too
- * large, the gather ends at once with `needs_admission` (read/read_queue.h). It also ends
- * like that if an answer does not even fit into the budget's overdraft.
+ * While the request's memory account has a cap, the cap also applies to its reads on the replicas.
+ * If one of them is too large, the gather ends at once with `needs_admission` (read/read_queue.h).
+ * It ends the same way if an answer does not even fit into the budget's overdraft.
  *
  * Owner:   the caller, until gather_leave. Thread: one worker. Suspend: functions marked co_fn.
  */
@@ -71,7 +71,7 @@ typedef struct gather {
     gather_reply **replies; /* in the order asked */
     /* Holds the gather and all its data, and a reference to the request's account. */
     arena memory;
-    arena large;        /* of large responses, until the caller leaves */
+    arena large;        /* holds large responses until the caller leaves */
     arena here;         /* of this node's answer */
     err_info *why_here; /* why this node failed, if it did */
 } gather;

@@ -22,7 +22,7 @@ key_lock *key_lock_new(env *e); /* any worker's env; serves all its peers */
 /* No key may be held or waited for. NULL is fine. Returns NULL. */
 key_lock *key_lock_free(key_lock *k);
 uint64_t key_lock_hash(const uuid *table, bytes key);
-/* That can change at once, so it is only a hint. */
+/* Whether the key is locked. The answer can be outdated at once, so it is only advisory. */
 bool key_lock_is_held(key_lock *k, uint64_t hash);
 /* Waits in arrival order, until the deadline. */
 int co_fn key_lock_take(key_lock *k, env *e, uint64_t hash, int64_t deadline, key_hold **ret);

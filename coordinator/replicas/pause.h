@@ -12,7 +12,8 @@
 #pragma once
 #include "coordinator/coordinator.h"
 
-/* A brief pause takes half of a transaction's default timeout. */
+/* The lease of a pause, and that of a brief pause, which is half of a transaction's default
+ * timeout. */
 enum { PAUSE_LEASE_US = 10000000, PAUSE_BRIEF_US = 1500000 };
 
 typedef struct transaction_pause {

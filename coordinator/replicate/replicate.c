@@ -163,9 +163,10 @@ static bool went_nowhere(const outgoing *x)
     return true;
 }
 
-/* Whether this node's own error can be the client's. A client takes a full disk for a refusal, but
- * without fallocate the commit log may meet it after the write. */
-static bool is_passed_on(const err_info *here, int code)
+/* Whether this node's own error can be returned to the client. A client takes a full disk to mean
+ * that nothing was written, but without fallocate the commit log may run out of space after the
+ * write was applied. */
+static bool may_return_local_error(const err_info *here, int code)
 {
     return code != ERR_WRITE_FAILURE && !(code == ERR_NO_SPACE && here->may_be_applied);
 }
@@ -174,7 +175,7 @@ static int write_too_few(const outgoing *x, bool hopeless, const answer_count *n
 {
     const err_info *here = x->replies->why_here;
     err_info *err = x->rq->err;
-    if (here && x->replies->n == 1 && is_passed_on(here, here->code)) {
+    if (here && x->replies->n == 1 && may_return_local_error(here, here->code)) {
         *err = *here;
         return err->code;
     }
@@ -269,7 +270,7 @@ static int co_fn write_only_here(const outgoing *x)
     int r = replica_apply(x->c, x->rq, w->mutations, w->n);
     if (x->decided && x->decided->completed && r == 0)
         x->decided->completed(x->c, x->rq->env, x->decided->note);
-    if (r == 0 || is_passed_on(x->rq->err, r))
+    if (r == 0 || may_return_local_error(x->rq->err, r))
         return r;
     x->rq->err->write_type = write_kind_name(w->kind);
     return coordinator_failure_here(x->c, x->rq, ERR_WRITE_FAILURE,

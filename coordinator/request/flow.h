@@ -1,9 +1,9 @@
-/* flow.h: tells apart the requests that may be slow for different reasons.
+/* flow.h: groups requests into flows, to separate those that may be slow for different reasons.
  *
- * Those of one table and consistency level need the same replicas, and form a flow. The queues for
- * reads and writes keep one flow from holding up the others. Flows are numbered by a hash, so
- * two tables seldom share one, and two consistency levels of one table never do. Each service level
- * has flows of its own (cluster/shares.h).
+ * The requests of one table and consistency level need the same replicas, and form a flow. The
+ * queues for reads and writes keep one flow from holding up the others. Flows are numbered by a
+ * hash, so two tables seldom share one, and two consistency levels of one table never do. Each
+ * service level has flows of its own (cluster/shares.h).
  */
 #pragma once
 #include "base/hash.h"
@@ -15,8 +15,8 @@ enum {
     FLOWS = DEFAULT_FLOWS + SHARE_LEVELS_MAX * LEVEL_FLOWS
 };
 
-/* The flow of the running request.
- * is_long: a large write, or a request that reads in many steps and has had its turn before. */
+/* Returns the flow of the running request. Set is_long for a large write, or for a request that
+ * reads in many steps and was admitted before. */
 static inline unsigned flow_of(const uuid *table, consistency cl, bool is_long)
 {
     const uint64_t hash = hash_fast(uuid_bytes(table)) + 2 * (uint64_t)cl + is_long;

@@ -122,7 +122,6 @@ void request_stats_count_failure(coordinator *c, const env *e, request_kind kind
         tally_add(&by_cause[CAUSE_REPLICA_FAILURE], 1);
 }
 
-/* Sums over the workers. */
 uint64_t coordinator_failures(const coordinator *c, request_kind kind, failure_cause cause)
 {
     uint64_t sum = 0;

@@ -11,7 +11,7 @@ struct request_stats *request_stats_free(struct request_stats *s, const env *hom
 void latency_add(coordinator *c, const env *e, request_kind kind, int64_t us);
 void latency_add_of_table(coordinator *c, const env *e, const uuid *table, request_kind kind,
                           int64_t us);
-/* code: the error with which an operation has ended. */
+/* Counts an operation that has failed with the error `code`. */
 void request_stats_count_failure(coordinator *c, const env *e, request_kind kind, int code);
 void request_stats_count_repair_job(coordinator *c, const uuid *table, repair_job_event event);
 void request_stats_count_read_repair(coordinator *c);
@@ -20,8 +20,9 @@ void request_stats_count_transaction(coordinator *c, const env *e, transaction_e
 /* Returns this worker's slot for the state that speculation.c keeps for the table. The slot is NULL
  * at first, and its content is released with free() after the table is dropped. */
 struct table_latency **request_stats_speculation(coordinator *c, const env *e, const uuid *table);
-/* Returns the counter that read/replica_read.c keeps for the table. It is 0 at first, and
- * valid until the caller suspends. */
+/* Returns the number of the table's next scans that ask all replicas for data instead of digests
+ * (read/replica_read.c). The counter is 0 at first, and the pointer is valid until the caller
+ * suspends. */
 atomic_uint *request_stats_scans_without_digests(coordinator *c, const env *e, const uuid *table);
 /* Call it on each worker after a schema change. */
 void request_stats_forget_dropped(coordinator *c, const env *e);

@@ -10,7 +10,8 @@
 
 enum { ASK_US = 2000000 };
 
-/* The background fetch repeats this after a write timeout. */
+/* Pulls the keyspace's rows that belong on this node under the new replication. The background
+ * fetch repeats the pull after a write timeout. */
 static void co_fn place_rows_here(coordinator *c, const char *name)
 {
     c->hooks->pull_held(c, &(rebuild_scope){.keyspace = name}, CAUSE_ALTERED, &(err_info){0});

@@ -1,6 +1,6 @@
 #include "coordinator/derived/index/candidates.h"
 
-enum { MARKED_MAX = 8 }; /* sources; marking stale rows in more costs more than it saves */
+enum { MARKED_MAX = 8 }; /* with more sources, marking stale rows costs more than it saves */
 
 /* ---- the position, which only advances ---- */
 
@@ -31,12 +31,12 @@ static void advance_in(candidates *x, bytes partition_key, uint8_t part, bytes r
     x->jumps++;
 }
 
-void candidates_skip_through(candidates *x, index_position row)
+void candidates_skip_through(candidates *iter, index_position row)
 {
     buf after = {0};
     buf_bytes(&after, row.clustering);
     buf_u8(&after, 0);
-    advance_in(x, row.key, PART_ROW, buf_view(&after));
+    advance_in(iter, row.key, PART_ROW, buf_view(&after));
     buf_done(&after);
 }
 
@@ -58,16 +58,16 @@ int co_fn candidates_pass_deleted(candidates *x, index_position end, deletion by
     return r;
 }
 
-void candidates_intersect(candidates *x, const term_search *terms)
+void candidates_intersect(candidates *iter, const term_search *terms)
 {
-    for (unsigned i = 0; i < x->n; i++)
-        index_cursor_intersect(x->sources[i].cursor, terms);
-    x->is_intersected = true;
-    x->has_heads = false;
+    for (unsigned i = 0; i < iter->n; i++)
+        index_cursor_intersect(iter->sources[i].cursor, terms);
+    iter->is_intersected = true;
+    iter->has_heads = false;
 }
 
-/* Whether no row of a stale run has a term of the lookup. That is not so if the search has several
- * patterns, or a bound that was cut. */
+/* Whether a row that fails the search certainly has no term of the lookup, so that its entry is
+ * stale. False if the search has several patterns, or a truncated bound. */
 static bool is_lookup_exact(const candidate_source *s)
 {
     const term_search *terms = &s->lookup.terms;
@@ -78,30 +78,30 @@ static bool is_lookup_exact(const candidate_source *s)
            (terms->from.n < INDEX_FORM_MAX && search->to.n < INDEX_FORM_MAX);
 }
 
-bool candidates_have_word_of(const candidates *x, bytes key, const row *r, arena *scratch)
+bool candidates_have_word_of(const candidates *iter, bytes key, const row *r, arena *scratch)
 {
-    for (unsigned i = 0; i < x->n; i++) {
-        const candidate_source *s = &x->sources[i];
-        if (s->word.n && index_search_matches(x->q.table, s->clause->index, &s->word, key, r,
-                                              x->q.cmd->now_s, scratch))
+    for (unsigned i = 0; i < iter->n; i++) {
+        const candidate_source *s = &iter->sources[i];
+        if (s->word.n && index_search_matches(iter->q.table, s->clause->index, &s->word, key, r,
+                                              iter->q.cmd->now_s, scratch))
             return true;
     }
     return false;
 }
 
-/* The sources of a union seek ahead, so `jumps` does not show where an intersection has left out
- * their candidates. */
-void candidates_mark_stale(candidates *x, index_position first, index_position last)
+/* An intersected union marks nothing: its sources seek ahead, so `jumps` does not show where the
+ * intersection has skipped their candidates. */
+void candidates_mark_stale(candidates *iter, index_position first, index_position last)
 {
     buf from = {0}, to = {0};
-    if (x->n > MARKED_MAX || (x->n > 1 && x->is_intersected))
+    if (iter->n > MARKED_MAX || (iter->n > 1 && iter->is_intersected))
         return;
-    encode_key(x, first.key, PART_ROW, first.clustering, &from);
-    encode_key(x, last.key, PART_ROW, last.clustering, &to);
-    for (const candidate_source *s = x->sources; s < x->sources + x->n; s++)
+    encode_key(iter, first.key, PART_ROW, first.clustering, &from);
+    encode_key(iter, last.key, PART_ROW, last.clustering, &to);
+    for (const candidate_source *s = iter->sources; s < iter->sources + iter->n; s++)
         if (is_lookup_exact(s))
             index_cursor_mark_stale(s->cursor, buf_view(&from), buf_view(&to));
-    x->has_heads = false;
+    iter->has_heads = false;
     buf_done(&from);
     buf_done(&to);
 }
@@ -135,7 +135,7 @@ static bytes end_of_partition(const candidates *x, bytes prefix)
                       c->slices[c->n_slices - 1].end);
 }
 
-/* What the lookups of all sources have in common. */
+/* Returns the part of a lookup that all sources share: the table, the key range and the time. */
 static index_lookup range_of_lookups(candidates *x)
 {
     const read_command *c = x->q.cmd;
@@ -150,26 +150,26 @@ static index_lookup range_of_lookups(candidates *x)
     return q;
 }
 
-void candidates_init(candidates *x, const index_query *q, bool names_rows)
+void candidates_init(candidates *iter, const index_query *q, bool names_rows)
 {
     const index_matcher *m = &q->matcher;
     arena *a = q->rq->arena;
-    *x = (candidates){*q, names_rows};
+    *iter = (candidates){*q, names_rows};
     if (!(names_rows ? m->names_rows : m->names_partitions))
         return;
-    const index_lookup range = range_of_lookups(x);
-    x->sources = arena_array(a, candidate_source, m->n);
-    x->heap = arena_array(a, candidate_source *, m->n);
+    const index_lookup range = range_of_lookups(iter);
+    iter->sources = arena_array(a, candidate_source, m->n);
+    iter->heap = arena_array(a, candidate_source *, m->n);
     for (const clause_search *c = m->all; c < m->all + m->n; c++) {
         if (index_names_rows(c->index) != names_rows)
             continue;
-        candidate_source *s = x->heap[x->n] = &x->sources[x->n];
+        candidate_source *s = iter->heap[iter->n] = &iter->sources[iter->n];
         *s =
             (candidate_source){c, table_indexer_of(q->cmd->partitioner, q->table, c->index), range};
         s->lookup.terms = table_indexer_search(&s->indexer, &c->search, a);
         s->lookup.terms.is_static = c->index->column->kind == COLUMN_STATIC;
         s->lookup.terms.valued = q->cmd->valued;
-        if (x->n++)
+        if (iter->n++)
             s[-1].lookup.other = &s->lookup;
     }
 }
@@ -194,20 +194,21 @@ static int co_fn choose_term(const index_query *q, candidate_source *s)
     return 0;
 }
 
-int co_fn candidates_choose_terms(candidates *x)
+int co_fn candidates_choose_terms(candidates *iter)
 {
     int r = 0;
-    for (unsigned i = 0; i < x->n && r == 0; i++)
-        if (x->sources[i].lookup.terms.match == TERM_EQUAL && x->sources[i].clause->search.n > 1)
-            r = choose_term(&x->q, &x->sources[i]);
+    for (unsigned i = 0; i < iter->n && r == 0; i++)
+        if (iter->sources[i].lookup.terms.match == TERM_EQUAL &&
+            iter->sources[i].clause->search.n > 1)
+            r = choose_term(&iter->q, &iter->sources[i]);
     return r;
 }
 
-int candidates_open(candidates *x)
+int candidates_open(candidates *iter)
 {
     int r = 0;
-    for (candidate_source *s = x->sources; s < x->sources + x->n && r == 0; s++)
-        r = index_cursor_open(x->q.c->storage, x->q.rq, &s->lookup, &s->cursor);
+    for (candidate_source *s = iter->sources; s < iter->sources + iter->n && r == 0; s++)
+        r = index_cursor_open(iter->q.c->storage, iter->q.rq, &s->lookup, &s->cursor);
     return r;
 }
 
@@ -220,17 +221,17 @@ static void close_cursors(candidates *x)
     x->has_heads = false;
 }
 
-int candidates_rewind(candidates *x)
+int candidates_rewind(candidates *iter)
 {
-    close_cursors(x);
-    seek_start(x);
-    return candidates_open(x);
+    close_cursors(iter);
+    seek_start(iter);
+    return candidates_open(iter);
 }
 
-void candidates_done(candidates *x)
+void candidates_done(candidates *iter)
 {
-    close_cursors(x);
-    buf_done(&x->at);
+    close_cursors(iter);
+    buf_done(&iter->at);
 }
 
 /* ---- the next one ---- */
@@ -240,7 +241,7 @@ static bool precedes(const candidate_source *a, const candidate_source *b)
     return a->head.p && (!b->head.p || bytes_cmp(a->head, b->head) < 0);
 }
 
-/* Moves the source at a place of the heap to the position, and then down the heap. */
+/* Seeks the source at heap index i to the current position, and sifts it down the heap. */
 static int co_fn advance_source(candidates *x, unsigned i)
 {
     candidate_source *s = x->heap[i];
@@ -272,20 +273,20 @@ static int co_fn advance_sources(candidates *x)
     return r;
 }
 
-int co_fn candidates_peek(candidates *x, bytes *ret)
+int co_fn candidates_peek(candidates *iter, bytes *ret)
 {
     *ret = BYTES_NULL;
-    while (x->n) {
-        const int r = advance_sources(x);
+    while (iter->n) {
+        const int r = advance_sources(iter);
         if (r < 0)
             return r;
-        *ret = (*x->heap)->head;
-        x->found = index_cursor_found((*x->heap)->cursor);
-        const bytes next = ret->p ? read_command_skip(x->q.cmd, *ret, &x->range) : BYTES_NULL;
+        *ret = (*iter->heap)->head;
+        iter->found = index_cursor_found((*iter->heap)->cursor);
+        const bytes next = ret->p ? read_command_skip(iter->q.cmd, *ret, &iter->range) : BYTES_NULL;
         if (!next.p)
             break;
-        x->jumps++;
-        advance_to(x, next);
+        iter->jumps++;
+        advance_to(iter, next);
     }
     return 0;
 }

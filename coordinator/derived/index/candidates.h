@@ -1,4 +1,5 @@
-/* candidates.h: the rows or partitions that indexes name for a read, in the order of their keys.
+/* candidates.h: iterates, in key order, over the candidates of a read: the rows or partitions that
+ * its indexes list.
  *
  * The clauses of a union are merged, so each candidate comes once.
  *
@@ -15,54 +16,54 @@ typedef struct candidate_source {
     const clause_search *clause;
     table_indexer indexer;
     index_lookup lookup;
-    index_search word;    /* that is looked up of several; zero: the search has no choice */
+    index_search word; /* the one word looked up in a search for several; zero: none was chosen */
     index_cursor *cursor; /* NULL until it is opened */
-    bytes head;           /* the key that it has found last; null: it has no more */
+    bytes head;           /* the key that the cursor found last; null: the cursor is exhausted */
 } candidate_source;
 
 typedef struct candidates {
     index_query q;
-    bool names_rows; /* else partitions */
-    unsigned n;      /* may be 0 */
+    bool names_rows; /* the candidates are rows; false: partitions */
+    unsigned n;      /* the number of sources; may be 0 */
     candidate_source *sources;
-    candidate_source **heap; /* by head, those without one last */
+    candidate_source **heap; /* a min-heap by `head`; exhausted sources come last */
     bool has_heads;          /* false: all sources must seek */
     bool is_intersected;
-    found_row found; /* of the last candidate; valid until the next */
+    found_row found; /* what the index cursor saw of the last candidate; valid until the next */
     buf at;          /* the least storage key that is still of interest */
-    uint64_t jumps;  /* grows whenever a candidate may have been passed over */
+    uint64_t jumps;  /* incremented whenever a candidate may have been skipped */
     uint32_t range;  /* the first of the command's ranges that has not been passed */
 } candidates;
 
-/* Prepares the lookups of the query's clauses that name rows, or of those that name partitions,
- * from the command's start or resume position. The rows of a reversed read still ascend, from the
- * start of its slices. */
-void candidates_init(candidates *x, const index_query *q, bool names_rows);
-/* Makes each search for several words look up the rarest one. */
-int co_fn candidates_choose_terms(candidates *x);
-int candidates_open(candidates *x);
+/* Prepares the lookups of the query's clauses that list rows (names_rows), or of the clauses that
+ * list partitions. They begin at the command's start or resume position. The rows of a reversed
+ * read still ascend, from the start of its slices. */
+void candidates_init(candidates *iter, const index_query *q, bool names_rows);
+/* For each search for several words, chooses the rarest word as the one to look up. */
+int co_fn candidates_choose_terms(candidates *iter);
+int candidates_open(candidates *iter);
 /* Opens the lookups again, at their start. */
-int candidates_rewind(candidates *x);
-/* Finds the storage key of the next one without passing it. It is null if there is none, and valid
- * until the next call. */
-int co_fn candidates_peek(candidates *x, bytes *ret);
+int candidates_rewind(candidates *iter);
+/* Finds the storage key of the next candidate without consuming it. The key is null if there is no
+ * candidate, and is valid until the next call. */
+int co_fn candidates_peek(candidates *iter, bytes *ret);
 /* Returns 1 and the next one, in the arena; 0 if there is none; or an error. A row may lie outside
  * the command's slices. The following ones then lie in the next slice or partition. */
 int co_fn candidates_next(candidates *x, arena *a, index_position *ret);
-/* From now on, leaves out most rows that do not match this search too. */
-void candidates_intersect(candidates *x, const term_search *terms);
-/* Whether the row has a word that is looked up for a search of several. Its entry is then not
- * stale.
- */
-bool candidates_have_word_of(const candidates *x, bytes key, const row *r, arena *scratch);
-/* Reports that the entries of all rows from `first` to `last` are stale. They must be all
- * candidates between these two, so `jumps` was the same for both. */
-void co_fn candidates_mark_stale(candidates *x, index_position first, index_position last);
-/* Leaves out the rows up to and including this one. */
-void candidates_skip_through(candidates *x, index_position row);
+/* Intersects the remaining candidates with another search, which skips most rows that do not match
+ * both. */
+void candidates_intersect(candidates *iter, const term_search *terms);
+/* Whether the row contains the word that is looked up for a search for several words. If so, the
+ * row's index entry is not stale. */
+bool candidates_have_word_of(const candidates *iter, bytes key, const row *r, arena *scratch);
+/* Reports to storage that the index entries of all rows from `first` to `last` are stale. No
+ * candidate between the two may have been skipped, so `jumps` must have been equal for both. */
+void co_fn candidates_mark_stale(candidates *iter, index_position first, index_position last);
+/* Skips the rows up to and including `row`. */
+void candidates_skip_through(candidates *iter, index_position row);
 /* Leaves out the remaining rows of a partition. */
 void candidates_skip_partition(candidates *x, bytes key);
 /* Skips rows that the deletion `by` hides. The deletion covers the last candidate and ends before
  * `end`, or at the end of the partition if `end` has no clustering. */
 int co_fn candidates_pass_deleted(candidates *x, index_position end, deletion by);
-void candidates_done(candidates *x);
+void candidates_done(candidates *iter);

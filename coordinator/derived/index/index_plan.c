@@ -7,19 +7,20 @@
 #include "runtime/rare_path.h"
 #include "runtime/trace.h"
 
-/* Opening a list in each SSTable costs about as much as reading so many rows. */
+/* Opening an index's list in each SSTable costs about as much as reading this many rows. */
 enum { EQUALITY_ROWS = 8, RANGE_ROWS = 64 };
 enum { STALE_PER_REJECTED_MAX = 16 };
 
 /* ---- the choice ---- */
 
-/* Of its first alternative. */
+/* Returns the name of the index of the clause's first alternative. */
 static const char *index_name(const planned_clause *c)
 {
     return c->q.matcher.all->index->name;
 }
 
-/* Breaks ties between estimates, whatever the order of the statement's conditions. */
+/* Orders clauses so that ties between estimates do not depend on the order of the statement's
+ * conditions. */
 static int by_match_and_name(const void *first, const void *second)
 {
     const planned_clause *a = first, *b = second;
@@ -39,7 +40,8 @@ static bool names_vector_index(const table *t, const index_clause *first)
     return false;
 }
 
-/* The lookups of a clause, as a list for an estimate. */
+/* Links the row and partition lookups of a clause into one list, for an estimate, and returns
+ * it. */
 static const index_lookup *lookups_of(planned_clause *c)
 {
     if (c->rows.n && c->partitions.n)
@@ -110,9 +112,10 @@ void index_plan_done(index_plan *p)
 
 /* ---- the other clauses ---- */
 
-/* A union, or a search that tests every term or row, is never intersected: a row is cheaper to
- * check. Nor is any while nearly all candidates are stale, because only an unbroken run of those is
- * remembered. */
+/* Counts a row that a clause has rejected, and intersects the clause's index once that pays off. A
+ * union, or a search that tests every term or row, is never intersected, because checking a row is
+ * cheaper. No clause is intersected while nearly all candidates are stale, because storage
+ * remembers only unbroken runs of stale entries. */
 static void count_rejection(index_plan *p, planned_clause *by)
 {
     const index_lookup *lookup = lookups_of(by);
@@ -129,7 +132,8 @@ static void count_rejection(index_plan *p, planned_clause *by)
     candidates_intersect(&p->clauses[p->chosen].rows, terms);
 }
 
-/* A static value cannot be checked if the command does not read it. */
+/* Whether the row or its partition meets the clause. A static value that the command does not read
+ * cannot be checked, and passes. */
 static bool meets_clause(const index_query *q, const partition *in, const row *r, arena *a)
 {
     const index_matcher *m = &q->matcher;

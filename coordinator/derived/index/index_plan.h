@@ -15,19 +15,20 @@ typedef struct planned_clause {
     index_query q;
     const index_clause *clause;
     candidates rows, partitions; /* only those of the chosen clause are opened */
-    unsigned position;           /* among the command's clauses */
+    unsigned position;           /* the index of this clause in the command */
     uint64_t rejected;           /* rows */
     bool is_intersected;
 } planned_clause;
 
 typedef struct index_plan {
     unsigned n, chosen;
-    planned_clause *clauses; /* those that this node can serve, in an order of its own */
-    uint64_t stale;          /* candidates of the chosen clause that no longer matched it */
+    planned_clause *clauses; /* the clauses that this node can serve, not in the command's order */
+    uint64_t stale; /* the number of the chosen clause's candidates that no longer matched it */
 } index_plan;
 
-/* `of` has no matcher. ERR_IO: this node can serve none of the clauses. */
+/* Lists the clauses of the query `of`, whose matcher is not set, and chooses the one to read.
+ * Returns ERR_IO if this node can serve none of them. */
 int co_fn index_plan_make(index_plan *p, const index_query *of);
-/* Whether a row that matches the chosen clause meets the others. */
+/* Whether a row that matches the chosen clause also meets the other clauses. */
 bool index_plan_check_row(index_plan *p, const partition *in, const row *r, arena *a);
 void index_plan_done(index_plan *p);

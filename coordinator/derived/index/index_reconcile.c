@@ -8,8 +8,8 @@ typedef struct reconciling {
     const read_request *q;
     const index_matcher *matcher;
     read_result *found; /* the candidates */
-    read_result **now;  /* what each of their partitions has at the consistency level */
-    bool *is_whole;     /* for each of them: it is read and judged as a whole, not by its rows */
+    read_result **now;  /* each candidate partition, as read again at the consistency level */
+    bool *is_whole;     /* for each partition: it is read and matched as a whole, not row by row */
 } reconciling;
 
 /* Makes the command select the partition's candidate rows, one slice for each. */
@@ -60,7 +60,8 @@ static row *empty_row(const reconciling *x, bytes clustering)
     return r;
 }
 
-/* The row at which a replica ended its page may lie outside the query's slices. */
+/* Whether a row is live, selected by the query and matches the index. The row at which a replica
+ * ended its page may lie outside the query's slices. */
 static bool is_match(const reconciling *x, const partition *p, const row *r)
 {
     const read_command *c = x->q->command;
@@ -94,8 +95,9 @@ static continuation keep_rows(reconciling *x, partition *to, const partition *no
     return after;
 }
 
-/* A partition matches as a whole or not at all, so the second read alone decides its rows in the
- * result and where they end. */
+/* Keeps partition i in the result if it matches, and returns where the page continues. A partition
+ * matches as a whole or not at all, so the second read alone decides its rows and where they
+ * end. */
 static continuation keep_partition(reconciling *x, partition *to, uint32_t i, continuation before)
 {
     const read_result *now = x->now[i];
@@ -136,7 +138,7 @@ static void keep_all(reconciling *x)
     found->partition_finished = after == ENDS_AFTER;
 }
 
-/* Reads all partitions of the candidates again, or only those that are judged as a whole. */
+/* Reads all partitions of the candidates again, or only the ones that are matched as a whole. */
 static int co_fn read_again(reconciling *x, bool only_whole)
 {
     const uint32_t all = x->found->n_partitions;
@@ -153,7 +155,8 @@ static int co_fn read_again(reconciling *x, bool only_whole)
     return r;
 }
 
-/* In a union of both kinds, the read of a partition's rows shows whether it matches as a whole. */
+/* If a union has clauses on rows and on partitions, the first read of a partition's rows shows
+ * whether the partition matches as a whole. */
 int co_fn index_reconcile_by_key(const index_query *q, const read_request *from,
                                  read_result *merged)
 {

@@ -130,8 +130,8 @@ static int co_fn read_in_lanes(rows_read *x)
     return lanes_end(x);
 }
 
-/* The worker's clock advances only between loop iterations, so it shows whether a read has waited.
- */
+/* Reads rows one after the other until a read has waited for the disk. The worker's clock shows a
+ * wait, because it advances only between loop iterations. */
 static int co_fn read_until_wait(rows_read *x, index_reader *by)
 {
     request *rq = x->rq;

@@ -8,8 +8,8 @@
 
 typedef struct index_row {
     index_position at;
-    uint64_t jumps;     /* of the candidates, when it was listed */
-    found_row stored;   /* what the index cursor has seen of it */
+    uint64_t jumps;     /* candidates.jumps when the row was listed */
+    found_row stored;   /* what the index cursor has seen of the row */
     read_result *found; /* set once the row is read */
 } index_row;
 
@@ -32,7 +32,7 @@ static inline read_command index_base_command(const read_command *cmd)
 /* The state of one query's reads. It begins zeroed, and ends with row_cursors_done. */
 typedef struct index_reader {
     row_cursors cursors;
-    bool has_waited; /* for the disk */
+    bool has_waited; /* a read has waited for the disk */
 } index_reader;
 
 /* Reads at least one more row, and stops when the rows take `room` bytes. */

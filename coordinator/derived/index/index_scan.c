@@ -12,16 +12,16 @@ enum {
     LISTED_MAX = 256,      /* candidates at a time */
     ENTRY_BYTES = 32,      /* what a candidate counts for, besides its key and its row */
     AHEAD_BYTES = 2 << 20, /* memory for the rows that are read ahead */
-    STALE_RUN_MIN = 32,    /* candidates; storage is not told of a shorter run */
+    STALE_RUN_MIN = 32,    /* a shorter run of stale candidates is not reported to storage */
 };
 enum {
-    FIRST_PROBE_AT = 256, /* rows of the page */
+    FIRST_PROBE_AT = 256, /* the page's row count at which a scan is first tried */
     PROBE_GROWTH = 4,
     PROBED_ROWS = 64,
     PROBED_BYTES = 64 << 10,
     SCANNED_ROWS = 512,
-    /* A scan pays if more than one of so many rows is a candidate, and is taken. With fewer, an
-     * intersection may skip the others. */
+    /* A scan pays off if more than one row in CANDIDATES_ONE_IN is a candidate, and more than one
+     * in TAKEN_ONE_IN enters the page. If fewer enter it, an intersection may skip the others. */
     CANDIDATES_ONE_IN = 5,
     TAKEN_ONE_IN = 20
 };
@@ -35,12 +35,12 @@ typedef struct index_scan {
     last_candidates backward;      /* the rows of a reversed read */
     bool has_rows_next;            /* the last candidate is a partition, and its rows follow */
     index_page page;
-    size_t checked;      /* candidates, matching or not */
+    size_t checked;      /* the number of candidates checked, matching or not */
     index_position seen; /* the last candidate that was listed; null key: none */
     struct {
         bool is_on;
-        bool takes_most;   /* of the bytes that the last step has scanned */
-        uint64_t probe_at; /* rows of the page */
+        bool takes_most;   /* the page took most of the rows and bytes of the last scan */
+        uint64_t probe_at; /* the page's row count at which a scan is next tried */
     } dense;
     struct {
         index_position first, last;
@@ -89,7 +89,7 @@ static void co_fn extend_stale_run(index_scan *x, const index_row *row)
     x->stale.jumps = row->jumps;
 }
 
-/* Takes the row that a candidate names if it still matches, and meets the other clauses too. */
+/* Adds a candidate's row to the page if it still matches, and meets the other clauses too. */
 static void co_fn take_named_row(index_scan *x, const index_row *row)
 {
     const read_result *found = row->found;
@@ -117,9 +117,9 @@ static request begin_base_read(index_scan *x)
     return own;
 }
 
-/* The value applies to the whole partition, if that is live. A static value is returned even
- * without rows, because the replicas that have the rows may have missed it. Returns 1 if the
- * partition is taken. */
+/* Adds a candidate partition to the page if it is live and still matches, and then returns 1. A
+ * static value is returned even without rows, because the replicas that have the rows may have
+ * missed it. */
 static int co_fn take_named_partition(index_scan *x, bytes key)
 {
     read_command own = index_base_command(x->q.cmd);
@@ -170,7 +170,8 @@ static bytes partition_of_key(const index_scan *x, bytes key)
     return bytes_of(key.p, key_partition_length(x->q.cmd->partitioner, key));
 }
 
-/* Like candidates_next, for both kinds. A partition comes before its rows. */
+/* Like candidates_next, but merges the candidate rows and partitions. A partition comes before its
+ * rows. */
 static int co_fn next_candidate(index_scan *x, arena *a, index_position *ret)
 {
     bytes row_key, partition_key;
@@ -263,7 +264,8 @@ static int co_fn pass_deletions(index_scan *x, const index_row *row)
     return r;
 }
 
-/* The page must not end with a partition that does not match if some of its rows may. */
+/* Checks a candidate partition, and advances the page's position. The page must not end with a
+ * partition that does not match if some of its rows may. */
 static int co_fn check_partition(index_scan *x, index_position at)
 {
     const int r = take_named_partition(x, at.key);
@@ -281,7 +283,7 @@ static int co_fn take_named(index_scan *x, index_rows *rows, uint32_t i)
     if (!row->at.clustering.p)
         return check_partition(x, row->at);
     x->page.last = row->at;
-    if (index_page_has_all_of(&x->page, row->at.key)) {
+    if (index_page_is_partition_full(&x->page, row->at.key)) {
         candidates_skip_partition(x->rows, row->at.key);
         end_stale_run(x);
         return 0;
@@ -320,7 +322,8 @@ static void end_step(index_scan *x)
 }
 
 /* Lists some candidates and checks them. Sets *ret_finished if they were the last. A page that has
- * all its rows ends at the last of them; any other also passes the candidates outside the slices.
+ * all its rows ends at the last of them; any other page also passes the candidates outside the
+ * slices.
  */
 static int co_fn scan_step(index_scan *x, bool *ret_finished)
 {
@@ -356,7 +359,7 @@ static bool take_scanned(index_scan *x, const partition *p, scan_tally *tally)
         x->page.last = (index_position){p->key, r->clustering};
         tally->rows++;
         tally->bytes += size;
-        if (index_page_has_all_of(&x->page, p->key) || !is_match(x, p, r))
+        if (index_page_is_partition_full(&x->page, p->key) || !is_match(x, p, r))
             continue;
         x->page.bytes += ENTRY_BYTES + p->key.n + size;
         tally->matches++;
@@ -369,8 +372,8 @@ static bool take_scanned(index_scan *x, const partition *p, scan_tally *tally)
     return true;
 }
 
-/* Returns whether the page had room for all rows. If it is likely to take most of them, it adopts
- * their memory instead of copying them. */
+/* Checks all scanned partitions, and returns whether the page had room for their rows. If the page
+ * is likely to take most of the rows, it adopts their memory instead of copying them. */
 static bool take_all_scanned(index_scan *x, const read_result *found, scan_tally *tally)
 {
     uint32_t i = 0;
@@ -393,7 +396,7 @@ static read_command next_rows_command(const index_scan *x)
     own.limit = MIN(x->dense.is_on ? SCANNED_ROWS : PROBED_ROWS, c->limit - x->page.out->live_rows);
     own.partition_limit = UINT32_MAX;
     own.max_bytes = MIN(MIN(AHEAD_BYTES, x->page.bytes + 1), index_page_bytes_left(&x->page));
-    if (goes_backward(x) && !x->dense.is_on) { /* it races the listing, so its step is as large */
+    if (goes_backward(x) && !x->dense.is_on) { /* a step as costly as a listing step */
         own.limit = PROBED_ROWS;
         own.max_bytes = PROBED_BYTES;
     }
@@ -405,8 +408,9 @@ static read_command next_rows_command(const index_scan *x)
     return own;
 }
 
-/* Scans the rows after the last one, without the index. Where many rows match, that costs less than
- * a read for each. So a long page tries it now and then, and goes on as long as it pays. */
+/* Scans the rows after the page's last one, without the index. Where many rows match, a scan costs
+ * less than a read for each. So a long page tries a scan now and then, and continues while it pays
+ * off. */
 static int co_fn scan_rows(index_scan *x, bool *ret_finished)
 {
     const read_command own = next_rows_command(x);
@@ -430,21 +434,22 @@ static int co_fn scan_rows(index_scan *x, bool *ret_finished)
     return 0;
 }
 
-static bool scans_next(const index_scan *x)
+static bool should_scan_rows(const index_scan *x)
 {
     return names_only_rows(x) && !x->q.cmd->static_only && x->page.last.key.p &&
            (x->dense.is_on || x->page.out->live_rows >= x->dense.probe_at ||
             SURPRISE("an index query scans some rows"));
 }
 
-/* A reversed read scans some rows whenever a step has not finished the listing. */
+/* Runs the next step, which either checks candidates or scans rows. A reversed read scans some rows
+ * whenever a step has not finished the listing. */
 static int co_fn take_step(index_scan *x, bool *ret_finished)
 {
-    if (goes_backward(x) && index_page_has_all_of(&x->page, x->q.cmd->key)) {
+    if (goes_backward(x) && index_page_is_partition_full(&x->page, x->q.cmd->key)) {
         *ret_finished = true;
         return 0;
     }
-    if (scans_next(x))
+    if (should_scan_rows(x))
         return scan_rows(x, ret_finished);
     if (!goes_backward(x) || x->backward.is_listed)
         return scan_step(x, ret_finished);

@@ -35,9 +35,10 @@ static term_list terms_of_row(const indexer *base, bytes prefix, const row *r, a
     return terms;
 }
 
-/* The id stands for the options and the target. A column's type can be altered or merged. Mapped
- * addresses count as blobs, so that the files of 0.6.0, which has not mapped them, are rebuilt.
- * 0.7.0 ignores index_analyzer, so neither release must take the other's files of such an index. */
+/* Returns a hash of everything that determines an index's terms. The id covers the options and the
+ * target. The types are included because a column's type can be altered or merged. Mapped addresses
+ * count as blobs, so that the files of 0.6.0, which did not map them, are rebuilt. 0.7.0 ignores
+ * index_analyzer, so the releases must not share the files of an index with that option. */
 static uint64_t definition_of(const index_def *ix)
 {
     const type *t = ix->column->type;

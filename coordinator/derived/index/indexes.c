@@ -85,7 +85,7 @@ int co_fn indexes_read(coordinator *c, request *rq, const read_command *cmd, rea
     int r = index_plan_make(&plan, &(index_query){c, rq, cmd, schema_table_by_id(s, &cmd->table)});
     if (r == 0)
         r = index_scan_run(&plan, ret);
-    if (r == ERR_UNAVAILABLE) /* it is a failure of this replica, and another may answer */
+    if (r == ERR_UNAVAILABLE) /* only this replica has failed, and another may answer */
         r = rq->err->code = ERR_IO;
     index_plan_done(&plan);
     schema_unref(s);

@@ -1,8 +1,8 @@
 /* last_candidates.h: the candidates of a reversed read of one partition, in descending order.
  *
  * An index can only be read forward. So its entries are listed up to the read's position, and the
- * last ones are kept. The listing takes steps, between which the caller scans rows from the other
- * end. That finishes first where many rows match.
+ * last ones are kept. The listing runs in steps, between which the caller scans rows from the other
+ * end. Where many rows match, the scan finishes first.
  *
  * Owner:  embeds; begins zeroed; last_candidates_done.
  * Thread: the request's worker.
@@ -12,16 +12,18 @@
 #include "coordinator/derived/index/candidates.h"
 
 typedef struct last_candidates {
-    vec(buf) kept;         /* clusterings, as a ring */
-    uint64_t first, end;   /* of those that are kept, counted from the start of the listing */
-    bool is_listed;        /* up to the position, so they can be taken */
+    vec(buf) kept;         /* a ring buffer of clusterings */
+    uint64_t first, end;   /* the kept range, as positions from the start of the listing */
+    bool is_listed;        /* the listing has reached the read's position */
     bool has_been_started; /* a listing has moved the lookups */
 } last_candidates;
 
-/* Lists some more of the candidates before a clustering, which must not grow from call to call.
- * Null: all of them. */
-int co_fn last_candidates_list(last_candidates *x, candidates *from, bytes before, arena *scratch);
-/* Once they are listed: the greatest clustering before the given one, in the arena. Null: there is
- * none, or is_listed has become false because earlier ones must be listed again. */
-bytes last_candidates_take(last_candidates *x, bytes before, arena *a);
-void last_candidates_done(last_candidates *x);
+/* Lists the next batch of candidates that sort before `before`, which must not grow from call to
+ * call. A null `before` means no bound. */
+int co_fn last_candidates_list(last_candidates *tail, candidates *from, bytes before,
+                               arena *scratch);
+/* Returns the greatest listed clustering before `before`, in the arena. Call it only while
+ * is_listed is true. Returns null if there is none, or if earlier candidates must be listed again,
+ * which clears is_listed. */
+bytes last_candidates_take(last_candidates *tail, bytes before, arena *a);
+void last_candidates_done(last_candidates *tail);

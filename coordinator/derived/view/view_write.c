@@ -274,9 +274,9 @@ static void co_fn remove_batchlog_entry(view_write *x, request *rq, const batchl
     replica_write(x->c, rq, &list, 1); /* if this fails, the entry is replayed */
 }
 
-/* Until when the replicas that have not answered are awaited; 0: they are not. One that has just
- * failed to answer in time is not. One that did so recently gets only a moment, because a stalling
- * disk completes the last writes before its next stall quickly. */
+/* Returns until when to wait for the replicas that have not answered, or 0 for no wait. A replica
+ * that has just failed to answer in time is not awaited. One that failed recently gets only a
+ * moment, because a stalling disk completes the last writes before its next stall quickly. */
 static int64_t find_end_of_wait(const gather *g)
 {
     const proximity *p = current_proximity(g->c, g->env);
