@@ -38,7 +38,7 @@ typedef struct cql_limits {
     atomic_bool changes_replication; /* ALTER KEYSPACE moves rows by a ring change */
     int64_t function_warn_ms, function_fail_ms; /* for one call; 0: no limit */
     const guardrails *_Atomic guards;           /* NULL: none */
-    bool is_strict;                             /* clients may use no extension of Cassandra 5.0 */
+    bool is_strict;   /* strict_cql: clients may use only what Cassandra 5.0 supports */
     bool late_expiry; /* writes may expire after 2038 once all nodes run this release */
     overflow_policy overflow_policy;
     const char *const *memtables; /* the configurations that tables may name, besides "default" */
@@ -92,8 +92,9 @@ void cql_set_auth(cql *q, const auth_params *p);
 /* At any time: takes the times and the size of the caches from p. */
 void cql_set_auth_caches(cql *q, const auth_params *p);
 
-/* The service level of rq->user, which must not be NULL, once access_check has passed the request.
- * NULL: it has none. The result (cql/auth/levels.h) is valid until the coroutine suspends. */
+/* Returns the service level of rq->user (cql/auth/levels.h), or NULL if it has none. rq->user must
+ * not be NULL, and the request must have passed access_check. The result is valid until the
+ * coroutine suspends. */
 const struct role_level *user_level(const request *rq);
 
 /* What a connection remembers between statements. */
@@ -190,10 +191,10 @@ typedef struct cql_result {
     const char *const *warnings;
 } cql_result;
 
-/* Decides whether rates and its client's service level apply to a request that has rq->work. Call
- * it before a request reads or writes rows of a keyspace, and before its timeout begins; statements
- * do so themselves. It runs request_limit.throttle once, and never for a system keyspace. So logins
- * and the statements on the schema, on roles and on levels are exempt too. */
+/* Applies the rate limits and the client's service level to a request that has rq->work, by running
+ * request_limit.throttle once. Call it before a request reads or writes rows of a keyspace, and
+ * before its timeout begins; statements do so themselves. It does nothing for a system keyspace, so
+ * logins and the statements on the schema, on roles and on service levels are exempt too. */
 int co_fn cql_admit(request *rq, const char *keyspace, const char **ret_warning);
 
 int co_fn cql_execute(cql *q, request *rq, cql_client *cl, const query *o, cql_result *ret);

@@ -165,8 +165,8 @@ static inline int co_fn check_access(exec *x, const statement *s)
     return r;
 }
 
-/* What few statements need before they run, so that the others pay for one test. x is bound to the
- * statement's values. */
+/* Runs the preparations that few statements need, so that the others pay for only one test: the
+ * check for a running restore, or USING TIMEOUT. x is bound to the statement's values. */
 __attribute__((noinline)) static int run_rare_steps(exec *x, const statement *s)
 {
     return s->closed ? restoring_check(s->schema, s->closed, x->rq.err) : exec_apply_timeouts(x, s);
@@ -194,7 +194,7 @@ static int co_fn admit_statement(request *rq, const statement *s, const char **r
     return r;
 }
 
-/* The statement may pause, so this reads the clock again. */
+/* Waits for the rate limits of a statement, and then updates the execution's clock. */
 __attribute__((cold, noinline)) static int co_fn throttle_statement(exec *x, const statement *s)
 {
     const char *warning = NULL;
@@ -207,7 +207,8 @@ __attribute__((cold, noinline)) static int co_fn throttle_statement(exec *x, con
     return r;
 }
 
-/* Precedes the timeouts of a statement, so that a pause does not count against them. */
+/* Waits if a rate limit applies to the request. Call it before the statement's timeouts start, so
+ * that the pause does not count against them. */
 static inline int co_fn await_rate(exec *x, const statement *s)
 {
     const request_work *work = x->rq.work;

@@ -133,7 +133,7 @@ static bool co_fn is_met(cql *q, const request *rq, const need *n)
 {
     if (n->kind == NEED_PERMISSION)
         return access_has(q, rq, n->permission, &n->on) ||
-               auth_reconsider(q, rq, n->permission, &n->on);
+               auth_recheck_permission(q, rq, n->permission, &n->on);
     return n->kind != NEED_SUPERUSER || user_is_superuser(rq);
 }
 

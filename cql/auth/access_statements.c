@@ -412,7 +412,7 @@ static int declare_drop_trigger(declaration *d)
     return need_superuser(d);
 }
 
-/* As in ScyllaDB. */
+/* Only a superuser may change service levels, as in ScyllaDB. */
 static int declare_service_level(declaration *d)
 {
     return need_superuser(d);

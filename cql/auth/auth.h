@@ -36,9 +36,10 @@ typedef struct paging_key { /* masked_select.c */
     uint8_t id[8], secret[32];
 } paging_key;
 
-/* The rate of a service level on this node. It stays in place, because requests wait for it. */
+/* The rate limiter of a service level on this node. It never moves in memory, because requests wait
+ * on its bucket. */
 typedef struct level_rate {
-    char *level; /* NULL: it is unused */
+    char *level; /* the service level's name; NULL: the entry is unused */
     token_bucket bucket;
 } level_rate;
 
@@ -127,10 +128,10 @@ int co_fn auth_load_rights(cql *q, request *rq);
 /* The same, for a request that is about to run. Returns ERR_UNAUTHORIZED if the role may not use
  * this data center, or may not connect from the client's address. */
 int co_fn auth_learn(cql *q, request *rq);
-/* Call it when the cached rights lack a permission, which may be new: the creator of a table gets
- * its permissions through another node. Reads the rights again and returns whether they have it. As
- * in Cassandra, a refusal is then cached for its resource. */
-bool co_fn auth_reconsider(cql *q, const request *rq, permission p, const resource *on);
+/* Reads the user's rights again, and returns whether they now include the permission. Call it when
+ * the cached rights lack a permission, which may be new: the creator of a table gets its
+ * permissions through another node. As in Cassandra, a refusal is then cached for its resource. */
+bool co_fn auth_recheck_permission(cql *q, const request *rq, permission p, const resource *on);
 bool user_is_superuser(const request *rq);
 /* Whether `role` is the user's own role, or one that is granted to it. */
 bool user_has_role(const request *rq, const char *role);
@@ -243,8 +244,9 @@ typedef struct external_role {
 /* Asks auth_params.external about a name that has no stored password. A refusal is not an error.
  * Errors: ERR_UNAVAILABLE if the service fails, or system_auth cannot be read. */
 int co_fn external_find_role(cql *q, request *rq, const login_attempt *attempt, external_role *ret);
-/* Turns the error of a read of system_auth into that of a login. External logins and certificates
- * have no cache to fall back on, so with them it is ERR_UNAVAILABLE, after which drivers retry. */
+/* Converts the error of a failed read of system_auth into the error of the login. External logins
+ * and certificates have no cache to fall back on, so they get ERR_UNAVAILABLE, after which drivers
+ * retry. */
 int login_cannot_authenticate(const cql *q, request *rq);
 /* The place in the hash queue of rq->client, acting as `name`. */
 hash_ticket auth_ticket(auth *a, const request *rq, bytes name);

@@ -25,7 +25,8 @@ void auth_answer(exec *x, unsigned n, const column_spec *columns, cql_result *re
 
 int co_fn execute_auth(exec *x, cql_result *ret)
 {
-    if (x->s->ast->kind == AST_SERVICE_LEVEL) /* these only warn without an authenticator */
+    /* Without an authenticator, these statements warn instead of failing. */
+    if (x->s->ast->kind == AST_SERVICE_LEVEL)
         return execute_level_statement(x);
     if (x->s->ast->kind == AST_LIST_SERVICE_LEVELS)
         return execute_level_list(x, ret);

@@ -3,7 +3,7 @@
 #include "base/unicode.h"
 #include "cql/auth/auth.h"
 
-static const char *shown(const request *rq, bytes text)
+static const char *name_text(const request *rq, bytes text)
 {
     return login_name_text(text, rq->arena);
 }
@@ -19,9 +19,10 @@ static int note_refusal(request *rq, int r, external_role *ret)
     return 0;
 }
 
-/* A role with a password is refused: the client could change that password, and keep the role after
- * the service has removed its identity. */
-static int co_fn admit(cql *q, request *rq, bytes identity, const char *bound, external_role *ret)
+/* Admits an identity to the role that it is bound to. A role with a password is refused: the client
+ * could change that password, and keep the role after the service has removed its identity. */
+static int co_fn admit_identity(cql *q, request *rq, bytes identity, const char *bound,
+                                external_role *ret)
 {
     credentials stored;
     rq->identity = arena_str(rq->arena, identity);
@@ -30,7 +31,7 @@ static int co_fn admit(cql *q, request *rq, bytes identity, const char *bound, e
     if (credentials_have_password(&stored))
         *ret = (external_role){
             .refusal = arena_printf(rq->arena, "'%s' is bound to %s, which has a stored password",
-                                    shown(rq, identity), shown(rq, bytes_str(bound)))};
+                                    name_text(rq, identity), name_text(rq, bytes_str(bound)))};
     else
         *ret = (external_role){.name = bytes_str(bound), .stored = stored};
     return 0;
@@ -48,15 +49,16 @@ static int co_fn find_by_token(cql *q, request *rq, const login_attempt *attempt
     if (identity_read_role(q, rq, identity, &bound) < 0)
         return login_cannot_authenticate(q, rq);
     if (bound && bytes_eq_str(attempt->name, bound))
-        return admit(q, rq, identity, bound, ret);
+        return admit_identity(q, rq, identity, bound, ret);
     *ret = (external_role){
         .refusal = arena_printf(rq->arena, "The token's identity '%s' is not bound to this role",
-                                shown(rq, identity))};
+                                name_text(rq, identity))};
     return 0;
 }
 
-/* Only a bound name reaches the directory. Other roles have no password either, such as those of
- * certificates, and a person of the same name must not get them. */
+/* Only a name that is bound to a role is checked against the directory. Other roles have no
+ * password either, such as the roles of certificates, and a person of the same name must not get
+ * them. */
 int co_fn external_find_role(cql *q, request *rq, const login_attempt *attempt, external_role *ret)
 {
     const external_logins *services = q->auth->params.external;
@@ -67,7 +69,7 @@ int co_fn external_find_role(cql *q, request *rq, const login_attempt *attempt, 
         return login_cannot_authenticate(q, rq);
     if (bound) {
         int r = services->check_password(services->arg, rq, attempt->name, attempt->password);
-        return r < 0 ? note_refusal(rq, r, ret) : admit(q, rq, identity, bound, ret);
+        return r < 0 ? note_refusal(rq, r, ret) : admit_identity(q, rq, identity, bound, ret);
     }
     if (services->check_token)
         return find_by_token(q, rq, attempt, ret);

@@ -48,7 +48,8 @@ static bool has_prefix(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Whether the identity is meant for an external login, but has a form that none proves. */
+/* Whether the identity looks meant for an external login, but has a form that no login can
+ * match. */
 static bool is_misspelled(const char *identity)
 {
     static const char *const kinds[] = {"ldap:", "jwt:", "cn:"};
@@ -75,7 +76,8 @@ static void co_fn warn_of_password(exec *x, bytes role)
                                   login_name_text(role, x->rq.arena)));
 }
 
-/* The statement accepts any text, so it only warns of an identity that cannot log in. */
+/* Warns if the identity cannot log in. It is not an error, because ADD IDENTITY accepts any
+ * text. */
 static void co_fn warn_if_unusable(exec *x, const ast_identity *ast)
 {
     const char *identity = arena_str(x->rq.arena, ast->identity);
@@ -86,7 +88,7 @@ static void co_fn warn_if_unusable(exec *x, const ast_identity *ast)
         warn_of_password(x, ast->role);
 }
 
-/* `bound` is the role that has the identity already, or NULL. */
+/* Runs ADD IDENTITY. `bound` is the role that has the identity already, or NULL. */
 static int co_fn add_identity(exec *x, const ast_identity *ast, const char *bound)
 {
     const char *name = arena_str(x->rq.arena, ast->role);

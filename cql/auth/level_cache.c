@@ -4,13 +4,14 @@
 #include "base/alloc.h"
 #include "cql/auth/levels.h"
 
-/* The rights of many roles share one read in this period. A failed read is repeated as often. */
+/* The table is read at most once in this period for the rights of all roles. A failed read is
+ * retried after the same period. */
 enum { PERIOD_US = 1000000 };
 
 typedef struct level_copy {
     arena mem;
     service_levels all;
-    unsigned number;  /* of the read; a later one has a higher number */
+    unsigned number;  /* the read's sequence number; a later read has a higher one */
     unsigned changes; /* auth.changes before the read */
 } level_copy;
 
@@ -37,7 +38,8 @@ static level_rate *find_rate(level_cache *cache, const char *level)
     return NULL;
 }
 
-/* Makes the buckets follow the levels. A changed rate releases the requests that wait for it. */
+/* Updates the token buckets to the levels' rates. A changed rate releases the requests that wait
+ * for it. */
 static void set_rates(level_cache *cache, const env *e, const service_levels *all)
 {
     for (level_rate *r = cache->rates; r < cache->rates + SHARE_LEVELS_MAX; r++) {
@@ -57,7 +59,8 @@ static void set_rates(level_cache *cache, const env *e, const service_levels *al
     }
 }
 
-/* Gives the levels to the scheduler. Only simultaneous statements can create too many. */
+/* Passes the levels' shares to the scheduler. It ignores levels beyond the limit, which only
+ * concurrent statements can create. */
 static void set_shares(cql *q, const service_levels *all)
 {
     share_level levels[SHARE_LEVELS_MAX];
@@ -77,8 +80,9 @@ static bool have_same_attachments(const service_levels *a, const service_levels 
     return are_same;
 }
 
-/* Lets the paused requests go, because their roles may have other levels now. All rights expire
- * first, so that the requests behind them get the new ones. That does not outdate the copy. */
+/* Releases the requests that a rate limit has paused, because their roles may have other levels
+ * now. All cached rights expire first, so that later requests get the new levels. The cached copy
+ * stays valid. */
 static void release_paused(auth *a, const env *e)
 {
     a->changes++;
@@ -88,7 +92,8 @@ static void release_paused(auth *a, const env *e)
             token_bucket_reset(&a->levels.rates[i].bucket, e);
 }
 
-/* Replaces the copy, unless a read that began later has done so. Returns the one to free. */
+/* Replaces the cached copy, unless a read that began later has done so. Returns the copy to
+ * free. */
 static level_copy *install(cql *q, const env *e, level_copy *copy)
 {
     level_cache *cache = &q->auth->levels;
@@ -140,7 +145,8 @@ typedef struct retry {
     env *env;
 } retry;
 
-/* No request waits for this read, so it may take as long as any other. */
+/* Retries a failed read in the background. No request waits for it, so it has no special
+ * deadline. */
 static void co_fn run_retry(void *arg)
 {
     const retry x = *(retry *)arg;
@@ -174,7 +180,8 @@ role_level co_fn level_cache_resolve(cql *q, env *e, const roles *held, arena *m
     return level;
 }
 
-/* The read comes first, so that no role's rights are renewed from the old copy. */
+/* The table is read before the rights expire, so that no role's rights are renewed from the old
+ * copy. */
 void co_fn level_cache_note_change(cql *q, env *e)
 {
     refresh(q, e, NO_DEADLINE);

@@ -17,7 +17,7 @@ static column_spec option_column(level_option o)
     return column_of(level_option_name(o), level_option_type(o));
 }
 
-/* Returns space for the values of so many rows. */
+/* Sets the result's columns, and returns space for the values of up to `most` rows. */
 static bytes *begin_rows(exec *x, unsigned n_columns, const column_spec *columns, unsigned most,
                          cql_result *ret)
 {
@@ -27,7 +27,8 @@ static bytes *begin_rows(exec *x, unsigned n_columns, const column_spec *columns
     return values;
 }
 
-/* One level, or all with their percentages if `only` is NULL. */
+/* Lists the service level `only`, or all levels with their percentages of shares if `only` is
+ * NULL. */
 static void list_levels(exec *x, const service_levels *all, const char *only, cql_result *ret)
 {
     arena *a = x->rq.arena;
@@ -61,7 +62,7 @@ static void list_levels(exec *x, const service_levels *all, const char *only, cq
                                   login_name_text(bytes_str(only), a)));
 }
 
-/* The attachment of one role, or all if `only` is NULL. */
+/* Lists the attachment of the role `only`, or all attachments if `only` is NULL. */
 static void list_attachments(exec *x, const service_levels *all, const char *only, cql_result *ret)
 {
     const column_spec columns[] = {text_column("role"), text_column("service_level")};
@@ -83,7 +84,8 @@ static bytes effective_text(level_option o, uint32_t value, arena *a)
     return value ? bytes_str(level_option_literal(o, value, a)) : BYTES_NULL;
 }
 
-/* The errors are ScyllaDB's. */
+/* Lists the options in effect for a role, and the level that sets each. The errors match
+ * ScyllaDB's. */
 static int co_fn list_effective(exec *x, const service_levels *all, const char *name,
                                 cql_result *ret)
 {
@@ -115,7 +117,7 @@ int co_fn execute_level_list(exec *x, cql_result *ret)
     const bytes given = ast->verb == AST_LEVEL_LIST ? ast->name : ast->role;
     const char *only = given.p ? arena_str(x->rq.arena, given) : NULL;
     service_levels all;
-    levels_warn_if_idle(x);
+    levels_warn_if_ineffective(x);
     int r = levels_check_names(&x->rq, ast);
     if (r < 0 || (r = levels_read(x->q, &x->rq, &all)) < 0)
         return r;

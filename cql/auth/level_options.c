@@ -9,7 +9,7 @@ static const struct {
     const char *name;
     type_kind type;
     uint32_t max;
-    const char *values; /* for an error message */
+    const char *values; /* describes the valid values, for an error message */
 } forms[LEVEL_OPTIONS] = {
     [LEVEL_WORKLOAD] = {"workload_type", TYPE_TEXT, WORKLOAD_INTERACTIVE, "'interactive', 'batch'"},
     [LEVEL_TIMEOUT] = {"timeout", TYPE_DURATION, TIMEOUT_MAX_MS,

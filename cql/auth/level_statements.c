@@ -7,7 +7,7 @@
 
 enum { UNCHANGED = 1, ALL_OPTIONS = (1 << LEVEL_OPTIONS) - 1 };
 
-bool levels_warn_if_idle(exec *x)
+bool levels_warn_if_ineffective(exec *x)
 {
     request asking = x->rq;
     asking.err = &(err_info){0};
@@ -59,7 +59,7 @@ static int parse_options(const request *rq, const ast_properties *given, service
 }
 
 /* Warns that the statement has changed nothing. Returns UNCHANGED. */
-static int skip(exec *x, const char *noun, bytes name, const char *reason)
+static int warn_unchanged(exec *x, const char *noun, bytes name, const char *reason)
 {
     exec_warn(x, arena_printf(x->rq.arena, "%s %s %s, so nothing was changed", noun,
                               login_name_text(name, x->rq.arena), reason));
@@ -75,7 +75,8 @@ static int co_fn detach_from_all(exec *x, const service_levels *all, const char 
     return r;
 }
 
-/* An ATTACH at the time of an earlier DROP may have left an attachment with this name. */
+/* Creates a service level. It first deletes attachments with that name, which an ATTACH may have
+ * left if it raced with an earlier DROP. */
 static int co_fn create_level(exec *x, const service_levels *all, const service_level *level)
 {
     if (all->n_levels >= SHARE_LEVELS_MAX)
@@ -87,31 +88,34 @@ static int co_fn create_level(exec *x, const service_levels *all, const service_
     return r < 0 ? r : levels_write(x->q, &x->rq, level, ALL_OPTIONS);
 }
 
-/* The level goes last, so that the statement can be repeated after a failure. */
+/* Drops a service level. Its attachments are deleted first, so that the statement can be repeated
+ * after a failure. */
 static int co_fn drop_level(exec *x, const service_levels *all, const char *name)
 {
     int r = detach_from_all(x, all, name);
     return r < 0 ? r : levels_delete(x->q, &x->rq, KIND_LEVEL, name);
 }
 
-/* ATTACH, or DETACH if `level` is NULL. A role has one level, which ATTACH replaces. */
+/* Attaches a service level to the role `name`, or detaches it if `level` is NULL. A role has one
+ * level, which ATTACH replaces. */
 static int co_fn set_attachment(exec *x, const service_levels *all, bytes name, const char *level)
 {
     const level_attachment wanted = {arena_str(x->rq.arena, name), level};
     role found;
     if (!level && levels_find_attachment(all, wanted.role))
         return levels_delete(x->q, &x->rq, KIND_ATTACHMENT, wanted.role);
-    if (level && auth_is_restoring(x)) /* the role follows */
+    if (level && auth_is_restoring(x)) /* a restore creates the role later */
         return levels_attach(x->q, &x->rq, &wanted);
     int r = role_read(x->q, &x->rq, wanted.role, &found);
     if (r < 0)
         return r;
     if (!found.name)
-        return skip(x, "Role", name, "doesn't exist");
+        return warn_unchanged(x, "Role", name, "doesn't exist");
     return level ? levels_attach(x->q, &x->rq, &wanted) : UNCHANGED;
 }
 
-/* Returns 0, UNCHANGED or an error. `level` has the statement's name and options. */
+/* Applies the statement, whose name and options are in `level`. Returns 0, UNCHANGED or an
+ * error. */
 static int co_fn apply(exec *x, const service_levels *all, const service_level *level,
                        unsigned mask)
 {
@@ -121,8 +125,8 @@ static int co_fn apply(exec *x, const service_levels *all, const service_level *
     const bool exists = levels_find(all, level->name);
     if (exists == (ast->verb == AST_LEVEL_CREATE))
         return ast->is_conditional ? UNCHANGED
-                                   : skip(x, "Service level", ast->name,
-                                          exists ? "already exists" : "doesn't exist");
+                                   : warn_unchanged(x, "Service level", ast->name,
+                                                    exists ? "already exists" : "doesn't exist");
     switch (ast->verb) {
     case AST_LEVEL_CREATE:
         return create_level(x, all, level);
@@ -142,7 +146,7 @@ int co_fn execute_level_statement(exec *x)
                            {[LEVEL_SHARES] = SHARES_MAX}};
     service_levels all;
     unsigned mask = 0;
-    if (levels_warn_if_idle(x))
+    if (levels_warn_if_ineffective(x))
         return 0;
     int r = levels_check_names(&x->rq, ast);
     if (r == 0)

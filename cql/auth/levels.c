@@ -1,4 +1,4 @@
-/* Service levels and their attachments, as system_auth has them. */
+/* Reads and writes the service levels and their attachments in system_auth. */
 #include "cql/auth/levels.h"
 
 #include "coordinator/cluster/features.h"
@@ -15,7 +15,8 @@ bool levels_are_stored(cql *q, env *e)
 
 enum { SCOPE, KIND, NAME, RATE, ATTACHED_LEVEL, SHARES, TIMEOUT, WORKLOAD }; /* the columns */
 
-/* A role with MODIFY on the table can write anything into it. */
+/* Whether a stored value is a valid name. A role with MODIFY on the table can write anything into
+ * it. */
 static bool is_name(bytes value)
 {
     return value.n && !memchr(value.p, 0, value.n);
@@ -73,7 +74,8 @@ const level_attachment *levels_find_attachment(const service_levels *all, const 
                               : NULL;
 }
 
-/* Of equal values, that of the role itself or of the nearest granted role counts. */
+/* If levels have equal values, the source is the level of the role itself or of the nearest granted
+ * role. */
 role_level levels_combine(const service_levels *all, const roles *held, arena *a)
 {
     role_level best = {0};
@@ -105,9 +107,9 @@ int co_fn levels_write(cql *q, const request *rq, const service_level *level, un
                       VALUES(values), NULL);
 }
 
-int co_fn levels_attach(cql *q, const request *rq, const level_attachment *x)
+int co_fn levels_attach(cql *q, const request *rq, const level_attachment *attachment)
 {
-    const bytes values[] = {bytes_str(x->role), bytes_str(x->level)};
+    const bytes values[] = {bytes_str(attachment->role), bytes_str(attachment->level)};
     return auth_query(q, rq,
                       "INSERT INTO " TABLE " (scope, kind, name, service_level) "
                       "VALUES ('cluster', '" KIND_ATTACHMENT "', ?, ?)",
@@ -122,7 +124,8 @@ int co_fn levels_delete(cql *q, const request *rq, const char *kind, const char 
                       VALUES(values), NULL);
 }
 
-/* Most roles have no level, and get no tombstone in the partition that all nodes read. */
+/* Deletes only an attachment that exists. Most roles have none, and would leave a tombstone in the
+ * partition that all nodes read. */
 int co_fn levels_drop_role(cql *q, const request *rq, const char *role)
 {
     service_levels all;

@@ -13,13 +13,14 @@
 #include "cql/auth/auth.h"
 
 #define LEVELS_TABLE "ilion_service_levels"
-/* The values of its clustering column `kind`. */
+/* The values of the table's clustering column `kind`. */
 #define KIND_LEVEL "level"
 #define KIND_ATTACHMENT "role"
 
 enum { LEVEL_NAME_BYTES_MAX = 128 };
 
-/* Each option is a positive number, or 0 if it is not set. Of several levels, the least wins. */
+/* The options of a service level. Each is a positive number, or 0 if it is not set. If a role has
+ * several levels, the smallest value applies. */
 typedef enum level_option {
     LEVEL_WORKLOAD,
     LEVEL_TIMEOUT, /* in milliseconds */
@@ -30,16 +31,16 @@ typedef enum level_option {
 enum { WORKLOAD_BATCH = 1, WORKLOAD_INTERACTIVE };
 
 /* ---- the forms of an option (level_options.c) ---- */
-/* Its name in statements, which is also that of its column. */
+/* Returns the option's name in statements, which is also the name of its column. */
 const char *level_option_name(level_option o);
 const type *level_option_type(level_option o);
 /* Converts a literal of a statement. ERR_INVALID says which values the option takes. */
 int level_option_parse(level_option o, const ast_term *literal, arena *a, uint32_t *ret,
                        err_info *err);
-/* These convert to and from the column's value. An invalid one counts as not set. */
+/* Convert an option to and from its column's value. An invalid stored value counts as not set. */
 bytes level_option_encode(level_option o, uint32_t value, arena *a);
 uint32_t level_option_decode(level_option o, bytes stored);
-/* The value as a statement would have it. */
+/* Formats the value as a CQL literal. */
 const char *level_option_literal(level_option o, uint32_t value, arena *a);
 
 /* ---- what is stored (levels.c) ---- */
@@ -60,16 +61,18 @@ typedef struct service_levels {
 
 /* Whether the node stores levels, which it does once all nodes know their table. */
 bool levels_are_stored(cql *q, env *e);
-/* Reads into the request's arena. The result is empty unless levels_are_stored. */
+/* Reads all service levels and attachments into the request's arena. The result is empty unless
+ * levels_are_stored. */
 int co_fn levels_read(cql *q, const request *rq, service_levels *ret);
 /* Adds a row as SELECT * returns it, unless it is malformed. Rows must come in their order. */
 void levels_add_row(service_levels *all, const bytes *row, arena *a);
-/* Both return NULL if there is none. */
+/* Find a service level by its name, and an attachment by its role. Both return NULL if there is
+ * none. */
 const service_level *levels_find(const service_levels *all, const char *name);
 const level_attachment *levels_find_attachment(const service_levels *all, const char *role);
 /* Writes the options in `mask` (1 << level_option), and creates the level if it is missing. */
 int co_fn levels_write(cql *q, const request *rq, const service_level *level, unsigned mask);
-int co_fn levels_attach(cql *q, const request *rq, const level_attachment *x);
+int co_fn levels_attach(cql *q, const request *rq, const level_attachment *attachment);
 /* Deletes a level or an attachment, depending on the kind. */
 int co_fn levels_delete(cql *q, const request *rq, const char *kind, const char *name);
 int co_fn levels_drop_role(cql *q, const request *rq, const char *role);
@@ -78,7 +81,7 @@ int co_fn levels_drop_role(cql *q, const request *rq, const char *role);
 typedef struct role_level {
     uint32_t options[LEVEL_OPTIONS];
     const char *sources[LEVEL_OPTIONS];
-    /* Only from level_cache_resolve. */
+    /* Only level_cache_resolve sets the following members. */
     share_class class;    /* of the level that sets the shares */
     token_bucket *bucket; /* of the level that sets the rate; NULL: there is no rate */
 } role_level;
@@ -86,10 +89,11 @@ typedef struct role_level {
 role_level levels_combine(const service_levels *all, const roles *held, arena *a);
 
 /* ---- the node's copy (level_cache.c) ---- */
-/* levels_combine for the node's copy, which it reads again if that is due. It never fails, and
- * waits only briefly: without system_auth it uses the last copy, or none. */
+/* Like levels_combine, but uses the node's cached copy, which it refreshes when due. It never
+ * fails, and waits only briefly: if system_auth cannot be read, it uses the last copy, or none. */
 role_level co_fn level_cache_resolve(cql *q, env *e, const roles *held, arena *a);
-/* Call it after a statement has changed the table. */
+/* Refreshes the cached copy and expires all cached rights. Call it after a statement has changed
+ * the table. */
 void co_fn level_cache_note_change(cql *q, env *e);
 void level_cache_done(auth *a);
 
@@ -97,6 +101,6 @@ void level_cache_done(auth *a);
 int co_fn execute_level_statement(exec *x);
 int co_fn execute_level_list(exec *x, cql_result *ret);
 /* Warns the client, and returns true, if levels have no effect on this node. */
-bool levels_warn_if_idle(exec *x);
+bool levels_warn_if_ineffective(exec *x);
 /* Returns ERR_INVALID for a name in the statement that no level or role can have. */
 int levels_check_names(const request *rq, const ast_service_level *ast);

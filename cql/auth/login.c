@@ -189,15 +189,16 @@ static int co_fn enter_by_password(const login *l, user **ret)
                : refuse_role(l->rq, name);
 }
 
-/* No login is cached for the role, because that cache lasts as long as a stored hash. */
+/* Logs in as a role that an external service has admitted. The login is not cached, because that
+ * cache lasts as long as a stored hash. */
 static int co_fn enter_role(cql *q, request *rq, bytes name, const credentials *stored, user **ret)
 {
     return stored->can_login ? enter(q, rq, cql_trust_role(q, rq->env, name, stored->created), ret)
                              : refuse_role(rq, name);
 }
 
-/* A name that an external service refuses goes on like an unknown one, so it gets the error and the
- * delay of a wrong password. */
+/* A name that an external service refuses is treated like an unknown name, so it gets the error and
+ * the delay of a wrong password. */
 int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret)
 {
     login l = {.q = q, .rq = rq, .attempt = attempt};

@@ -24,22 +24,22 @@ typedef struct login_attempt {
  * ERR_UNAVAILABLE if it cannot decide. Their messages are for the log, not for the client. */
 typedef struct external_logins {
     void *arg;
-    /* NULL: there is no directory. */
+    /* Checks a password against the directory. NULL if there is no directory. */
     int co_fn (*check_password)(void *arg, const request *rq, bytes name, bytes password);
-    /* The identity is in rq's arena. NULL: tokens are off. */
+    /* Verifies a token, and returns its identity in rq's arena. NULL if tokens are off. */
     int co_fn (*check_token)(void *arg, const request *rq, bytes token, bytes *ret_identity);
 } external_logins;
 
 /* Checks a name and a password, and logs a failure. A password that was correct before costs one
- * read of system_auth, and keeps working while system_auth is unavailable. Others wait for bcrypt
- * in a queue that is fair between the addresses in rq->client.
- * Returns ERR_BAD_CREDENTIALS if the credentials are wrong or cannot be checked, and ERR_OVERLOADED
- * if that queue is full. ERR_UNAVAILABLE: an external service cannot decide now, and the client
- * must not get an answer that it takes for a refusal. Sets rq->identity. */
+ * read of system_auth, and keeps working while system_auth is unavailable. Other passwords wait for
+ * bcrypt in a queue that is fair between the addresses in rq->client. Returns ERR_BAD_CREDENTIALS
+ * if the credentials are wrong or cannot be checked, and ERR_OVERLOADED if that queue is full.
+ * ERR_UNAVAILABLE: an external service cannot decide now, and the client must not get an answer
+ * that looks like a refusal. Sets rq->identity. */
 int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret);
 /* Logs in as the role of the identity in a verified certificate. `identity` is empty if the
- * certificate has none. Sets rq->identity. ERR_UNAVAILABLE, as above: system_auth cannot be read.
- */
+ * certificate has none. Sets rq->identity. Returns ERR_UNAVAILABLE if system_auth cannot be
+ * read. */
 int co_fn cql_login_identity(cql *q, request *rq, bytes identity, user **ret);
 /* Logs rq->err for a login that the front end refused itself. Rate limited. */
 void cql_log_failed_login(cql *q, const request *rq, bytes name);

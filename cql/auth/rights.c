@@ -210,7 +210,8 @@ int co_fn auth_learn(cql *q, request *rq)
                    local_datacenter(q, rq));
 }
 
-/* Waits for a read that begins after this call, but not for long. */
+/* Starts a new read of the user's rights, after any running one, and waits at most
+ * AUTH_PATIENCE_US. */
 static void co_fn read_again(cql *q, const request *rq, worker_rights *k)
 {
     const int64_t deadline = env_mono_us(rq->env) + AUTH_PATIENCE_US;
@@ -222,7 +223,7 @@ static void co_fn read_again(cql *q, const request *rq, worker_rights *k)
         co_wait(rq->env, &k->read, deadline);
 }
 
-bool co_fn auth_reconsider(cql *q, const request *rq, permission p, const resource *on)
+bool co_fn auth_recheck_permission(cql *q, const request *rq, permission p, const resource *on)
 {
     worker_rights *k = known(rq);
     const uint64_t hash = hash_fast(resource_chain_of(on, rq->arena).names[0]);

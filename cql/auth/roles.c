@@ -121,8 +121,9 @@ int co_fn roles_read_all(cql *q, const request *rq, roles *ret)
     return 0;
 }
 
-/* For a role that its replicas lack: whether it is the default role and another node has it, as
- * just after a node has joined without streaming. The read then repairs the replicas. */
+/* Looks for the default role on all nodes when its replicas lack it, as just after a node has
+ * joined without streaming. The read repairs the replicas. Returns true if `name` is the default
+ * role and was found. */
 static bool co_fn recover_default_role(cql *q, const request *rq, bytes name)
 {
     read_result *found;

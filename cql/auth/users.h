@@ -25,7 +25,7 @@ typedef struct rights {
 rights *rights_new(const auth *a, env *e);
 rights *rights_unref(rights *r); /* NULL is fine; returns NULL */
 
-/* A resource on which fresh rights lacked a permission. */
+/* A resource on which a permission was still missing after the rights were read again. */
 typedef struct cached_refusal {
     uint64_t resource_hash;
     int64_t until_us;
@@ -40,7 +40,7 @@ typedef struct worker_rights {
     bool reading, failing;
     int64_t wait_until_us; /* requests wait no longer for the running read */
     co_event read;
-    cached_refusal refusals[CACHED_REFUSALS]; /* by the remainder of the hash */
+    cached_refusal refusals[CACHED_REFUSALS]; /* indexed by the hash modulo CACHED_REFUSALS */
 } worker_rights;
 
 /* A password that bcrypt has verified. */

@@ -133,7 +133,7 @@ typedef enum ast_operator {
     AST_NOT_CONTAINS,
     AST_NOT_CONTAINS_KEY,
     AST_BETWEEN, /* values has the two bounds */
-    AST_IS,      /* IS NULL, like AST_IS_NOT */
+    AST_IS,      /* IS NULL: value is an AST_NULL */
     AST_MATCHES, /* DataStax's `:` */
     AST_OR,      /* of an AST_REL_OR */
 } ast_operator;
@@ -143,12 +143,12 @@ typedef enum ast_relation_kind {
     AST_REL_TOKEN,        /* token(a, b) op value */
     AST_REL_TUPLE,        /* (a, b) op value */
     AST_REL_CUSTOM_INDEX, /* expr(index, value): columns[0] names the index */
-    AST_REL_OR,           /* has branches; columns has those of all their relations */
+    AST_REL_OR,           /* has branches; `columns` lists the columns of all their relations */
 } ast_relation_kind;
 
 enum { AST_OR_DEPTH_MAX = 16, AST_OR_RELATIONS_MAX = 1024 };
 
-/* Joined by AND. */
+/* A list of relations that are joined by AND. */
 typedef ast_list(struct ast_relation) ast_relations;
 
 /* One relation of WHERE. IN with a list has values (maybe none) and no value; `IN ?` has value. */
@@ -161,7 +161,7 @@ typedef struct ast_relation {
     ast_terms values;
     bytes raw; /* the left side as written, up to its first token's end */
     ast_list(ast_relations) branches;
-    unsigned depth; /* of the ORs in it, with its own */
+    unsigned depth; /* the nesting depth of ORs, including this one */
 } ast_relation;
 
 /* One condition of IF: column, column[key] or column.field. value and values as in a relation. */
@@ -652,7 +652,7 @@ struct ast_statement {
     bytes text;                /* the whole text given to cql_parse(); a NUL follows it */
     const char **ignored;      /* of a schema change: warnings about syntax that has no effect */
     uint32_t n_ignored;
-    const char *extension; /* the name of some syntax in it that Cassandra 5.0 lacks; or NULL */
+    const char *extension; /* names syntax used here that Cassandra 5.0 lacks; NULL: none */
     union {
         const void *any;
 #define X(kind, member, type, ddl, text) const type *member;

@@ -306,7 +306,7 @@ static bool is_lone_or(ast_relations all)
     return all.n == 1 && all.at->kind == AST_REL_OR;
 }
 
-/* The branches of an OR within an OR become its own. */
+/* Adds a branch to an OR, and checks its limits. A nested OR is flattened into the outer one. */
 static void add_branch(parser *p, ast_relation *to, ast_relations branch)
 {
     if (is_lone_or(branch)) {

@@ -1454,7 +1454,7 @@ statement ::= CREATE KEYSPACE if_not_exists(E) ident(N). {
     parser_done(p, AST_CREATE_KEYSPACE, s);
 }
 
-/* Amazon Keyspaces adds and drops tags, which is read like setting them. */
+/* Amazon Keyspaces can add and drop tags. Both forms are parsed like setting the tags. */
 %type tags {ast_properties}
 tags(A) ::= ident(N) map_literal(M). {
     EXTENSION("TAGS");

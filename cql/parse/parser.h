@@ -127,7 +127,7 @@ const ast_type *parser_custom_type(parser *p, bytes token);
 void parser_done(parser *p, ast_kind kind, const void *statement);
 ast_relation *parser_relation(parser *p, ast_relation_kind kind, bytes raw);
 ast_relations parser_and(parser *p, ast_relations left, ast_relations right);
-/* Returns one relation. `at` is the keyword. */
+/* Joins two conjunctions by OR, and returns a list of one relation. `at` is the token OR. */
 ast_relations parser_or(parser *p, ast_relations left, ast_relations right, bytes at);
 ast_assignment *parser_assign(parser *p, ast_assignment_kind kind, ast_ident column,
                               ast_ident other, const ast_term *value);

@@ -18,7 +18,9 @@ typedef struct ddl_additions {
     bool keeps_grants;  /* DROP revokes nothing, and CREATE grants its creator nothing */
     /* SELECT * of a view leaves out static columns, as if the table had got them later. */
     bool skips_statics;
-    const char *restore_command; /* CREATE TABLE closes the table with it (restoring.h) */
+    /* CREATE TABLE closes the table to clients, and records this command as the way to resume
+     * (restoring.h). */
+    const char *restore_command;
 } ddl_additions;
 
 typedef struct ddl {

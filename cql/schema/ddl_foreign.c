@@ -152,7 +152,8 @@ static int check_consistency(ddl_step *s, const char *name, const ast_term *valu
                          name);
 }
 
-/* Amazon Keyspaces has a map for each of these. */
+/* The custom properties of Amazon Keyspaces, each of which takes a map, and why they have no effect
+ * here. */
 static const struct {
     const char *name, *reason;
 } custom_properties[] = {
@@ -331,8 +332,8 @@ static int translate_class(ddl_step *s, const char *property, const char *key, o
     return 0;
 }
 
-/* Amazon Keyspaces names a class, and ScyllaDB has one switch for all caching of a table. The list
- * has room for two more keys. */
+/* Translates foreign caching options: Amazon Keyspaces names a class, and ScyllaDB has one switch
+ * for all caching of a table. The list must have room for two more keys. */
 static int translate_caching(ddl_step *s, option_list *l)
 {
     const char *class = options_get((options){l->n, l->p}, "class");
@@ -385,7 +386,8 @@ int foreign_translate_map(ddl_step *s, const char *property, options *map)
 
 /* ---- replication ---- */
 
-/* One replica for each node that the ring has now, up to a limit for each data center. */
+/* Returns the options of NetworkTopologyStrategy with one replica on each current node, but at most
+ * `most` in each data center. */
 static options replicate_to_nodes(const ddl_step *s, unsigned most)
 {
     const ring *r = s->d->ring;
@@ -397,7 +399,8 @@ static options replicate_to_nodes(const ddl_step *s, unsigned most)
     return (options){l.n, l.p};
 }
 
-/* Amazon Keyspaces keeps three replicas. More than there are nodes would fail its LOCAL_QUORUM. */
+/* Translates the single-region strategy of Amazon Keyspaces, which keeps three replicas. The factor
+ * is limited to the number of nodes, because LOCAL_QUORUM would otherwise fail. */
 static int translate_single_region(ddl_step *s, const char *name, options *map)
 {
     if (map->n > 1)
@@ -455,7 +458,8 @@ int foreign_read_replication(ddl_step *s, const ast_term *value, options *ret)
         ddl_warn(s->d, "A list of racks is read as a replication factor, its length: Ilion spreads "
                        "the replicas over all racks of the data center");
     }
-    /* ScyllaDB's default. ddl_map_options has left room for it. */
+    /* The class defaults to NetworkTopologyStrategy, as in ScyllaDB. ddl_map_options has left room
+     * for it. */
     if (!class && ret->n && s->d->ast->kind == AST_CREATE_KEYSPACE)
         ((option *)ret->p)[ret->n++] =
             (option){"class", replication_class(STRATEGY_NETWORK_TOPOLOGY)};

@@ -110,7 +110,7 @@ static int refuse_class(const ddl_step *s, const char *class)
                        : "");
 }
 
-/* Returns what Cassandra 5.0 lacks of a custom index, or NULL. */
+/* Returns the name of an option or class of a custom index that Cassandra 5.0 lacks, or NULL. */
 static const char *find_extension(const index_class *c, options given)
 {
     const bool is_sai = index_options_are_sai(c->options);

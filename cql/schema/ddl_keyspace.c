@@ -198,7 +198,7 @@ static placed_by co_fn choose_placement(const ddl_step *s, const keyspace *ks,
     return cql_changes_replication(s->d->q) ? PLACED_BY_CHANGE : PLACED_UNMOVED;
 }
 
-/* Tells the client if the ring change that it has asked for must wait for nodes. */
+/* Warns the client if the ring change for a new replication must wait for nodes. */
 static void warn_of_waiting(ddl_step *s, const keyspace *ks, const replication *to)
 {
     const ring *r = s->d->ring;

@@ -50,7 +50,7 @@ static packed pack(const bytes *strings, uint32_t n, arena *a)
     return p;
 }
 
-/* Returns NULL for an empty array. */
+/* Copies a packed array into the arena. Returns NULL for an empty array. */
 static bytes *unpack(const packed *p, arena *a)
 {
     if (!p->n)
@@ -104,7 +104,8 @@ static bool is_same_query(const paged_query *q, const exec *x)
     return is_same;
 }
 
-/* Whether the bound values decide the term. A function may return another value each time. */
+/* Whether the term's value depends only on the bound values. A function may return another value
+ * each time. */
 static bool is_fixed_term(const term *t)
 {
     bool is_fixed = !t || (t->kind != TERM_CALL && t->kind != TERM_USER_CALL);
@@ -140,7 +141,8 @@ static void drop_query(paged_lists *all, unsigned i)
     memmove(all->queries + i, all->queries + i + 1, (--all->n - i) * sizeof *all->queries);
 }
 
-/* Drops this query, and those that would keep an outdated schema in memory. */
+/* Drops the saved lists of x's query, and of the queries that would keep an outdated schema in
+ * memory. */
 static void drop_outdated(paged_lists *all, const exec *x)
 {
     for (unsigned i = all->n; i-- > 0;)

@@ -16,7 +16,9 @@ paged_lists *paged_lists_free(paged_lists *all);
 statement *paged_lists_statement(paged_lists *all, const char *keyspace, bytes text);
 /* Copies the keys and slices that are kept for the query into s. Returns false if none are. */
 bool paged_lists_load(selection *s);
-/* Call it after a page that has a successor. It ignores short lists. */
+/* Saves the query's keys and slices for its next page, unless the lists are short. Call it after a
+ * page that is not the last. */
 void paged_lists_keep(const selection *s);
-/* Call it after the last page of a query whose lists were loaded. */
+/* Drops the saved lists of the query. Call it after the last page, if paged_lists_load has found
+ * them. */
 void paged_lists_forget(const selection *s);

@@ -20,7 +20,7 @@
 
 enum { SPARE_GROWTH = 8, SPARE_MAX = 4096 }; /* of selection.spare */
 enum { BATCH_MIN = 16 };
-enum { OVERLAPPED_MAX = 32 }; /* partitions whose disk reads overlap */
+enum { OVERLAPPED_MAX = 32 }; /* the most partitions that are read from disk concurrently */
 
 /* ---- reading ---- */
 
@@ -37,9 +37,10 @@ static uint32_t with_spare(const selection *s, uint32_t limit)
     return limit < UINT32_MAX - s->spare ? limit + s->spare : UINT32_MAX;
 }
 
-/* How many rows a statement that filters or groups reads next. It begins with twice the rows that
- * it can return, and adapt_batch goes on from there. A read begins with no more if its filters
- * only repeat its index clauses, because replicas may search long for each further row. */
+/* Returns how many rows a statement that filters or groups reads next. The first read takes twice
+ * the rows that the statement can return, and adapt_batch sizes the later ones. If the filters only
+ * repeat the index clauses, the first read takes no extra rows, because replicas may search long
+ * for each further row. */
 static uint32_t batch_rows(selection *s, uint32_t wanted, uint32_t page)
 {
     const uint64_t rows = MIN(wanted, s->at.partition_limit);
@@ -50,9 +51,9 @@ static uint32_t batch_rows(selection *s, uint32_t wanted, uint32_t page)
     return s->batch;
 }
 
-/* Sizes the next read after one that a limit has ended, and that gave `taken` rows of the answer. A
- * larger one would be wasted on the rest of a partition that has reached PER PARTITION LIMIT, or on
- * the rows after the page. So it is at most half again what the page needs at the same yield. */
+/* Sizes the next read after a read that ended at its limit and gave `taken` rows of the answer. Too
+ * large a read is wasted on the rest of a partition that has reached PER PARTITION LIMIT, or on the
+ * rows after the page. So the size is at most 1.5 times what the page needs at the same yield. */
 static void adapt_batch(selection *s, const read_result *res, uint32_t taken)
 {
     uint32_t last = res->n_partitions ? res->partitions[res->n_partitions - 1].n_rows : 0;
@@ -117,8 +118,8 @@ static int co_fn read_together(selection *s, request *rq, unsigned n)
     return r < 0 ? r : coordinate_reads(x->q->c, rq, all, n, h->results);
 }
 
-/* The same, but a failure may concern a partition that the page does not need, or the memory of all
- * together. So the cursor's partition is then read alone. */
+/* Like read_together, but after a failure it reads the cursor's partition alone. The failure may
+ * concern a partition that the page does not need, or the memory of all reads together. */
 static int co_fn try_together(selection *s, unsigned n)
 {
     request rq = s->x->rq;
@@ -136,8 +137,9 @@ static int co_fn try_together(selection *s, unsigned n)
     return read_together(s, &s->x->rq, 1);
 }
 
-/* How many more partitions the page probably takes, if they are like the last ones, which have
- * taken these bytes. A rate limit must not count partitions that the page does not need. */
+/* Estimates how many more partitions the page needs, from the last ones, which took `used` bytes.
+ * Returns 1 for a table with a rate limit, which must not count partitions that the page does not
+ * need. */
 static unsigned partitions_expected(const selection *s, size_t used)
 {
     const read_ahead *h = &s->ahead;
@@ -151,8 +153,9 @@ static unsigned partitions_expected(const selection *s, size_t used)
     return (unsigned)MIN(MIN(by_rows, by_bytes), OVERLAPPED_MAX);
 }
 
-/* On a node without peers, reads are only worth overlapping while they wait for the disk. The
- * worker's clock shows that, because it advances only between loop iterations. */
+/* Reads the next partitions on a node without peers. It reads several at once only while reads wait
+ * for the disk. The worker's clock shows a wait, because it advances only between loop
+ * iterations. */
 static int co_fn read_several_here(selection *s, unsigned left)
 {
     request *rq = &s->x->rq;
@@ -338,8 +341,9 @@ static bool page_is_large(const selection *s)
             SURPRISE("a page for a client ends early"));
 }
 
-/* The next page could not continue an open group, so that group becomes the last of this page. Nor
- * would it know that a partition has rows if none was taken, and might return its static row. */
+/* Ends the page as soon as the next page can resume correctly. The next page could not continue an
+ * open group, so that group becomes the last of this page. Nor would it know that a partition has
+ * rows if none was taken, and it might then return the static row. */
 static void end_page_early(selection *s)
 {
     if (s->group_open)

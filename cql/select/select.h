@@ -46,7 +46,7 @@ struct select_plan {
     bool plain;                   /* every term is a column: the projector does it */
     bool has_thresholds;          /* the tombstone thresholds apply to a client's read */
     const column_filter *queried; /* selected or restricted; NULL: all (tombstone_rules) */
-    const column_filter *valued;  /* read_command.valued */
+    const column_filter *valued;  /* the columns whose values are needed (read_command.valued) */
     cell_targets keys, clusterings, cells, statics;
     const read_command *row_command; /* of a read of one row (select_row.h); else NULL */
 };

@@ -411,7 +411,8 @@ static const column_filter *queried_columns(const select_plan *p, arena *a)
     return f;
 }
 
-/* The queried columns, if another one can have large values; otherwise NULL. */
+/* Returns the columns whose values the read needs, if it can omit large values of another column.
+ * Returns NULL otherwise. */
 static const column_filter *valued_columns(const select_plan *p)
 {
     static const column_filter none = {0};
@@ -432,7 +433,8 @@ static int compile_rows(compiler *c, const ast_select *ast, select_plan *p)
     return r < 0 ? r : ann_refuse_restrictions(c, &p->where);
 }
 
-/* Cassandra's SAI answers no range of texts, so that is a filter there. */
+/* Whether a restriction is a range on a text column with an SAI index. Cassandra's SAI cannot
+ * answer such a range, and filters instead. */
 static bool is_text_range(const index_def *ix, const restriction *r)
 {
     const type_kind kind = ix->column->type->kind;
@@ -440,7 +442,8 @@ static bool is_text_range(const index_def *ix, const restriction *r)
            (kind == TYPE_TEXT || kind == TYPE_ASCII);
 }
 
-/* Returns what Cassandra 5.0 lacks of the statement's use of indexes, or NULL. */
+/* Describes a use of indexes in the statement that Cassandra 5.0 does not support, or returns
+ * NULL. */
 static const char *find_index_extension(const ast_select *ast, const select_plan *p)
 {
     const restrictions *w = &p->where;

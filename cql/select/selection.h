@@ -13,7 +13,7 @@ typedef struct read_ahead {
     unsigned first, n; /* a range of indexes into the cursor's keys */
     read_result **results;
     unsigned next_n; /* on a node without peers: how many to read together next; 0 means 1 */
-    bool has_failed; /* such reads have, so the rest are made one by one */
+    bool has_failed; /* a concurrent read has failed, so the rest are read one by one */
 } read_ahead;
 
 typedef struct selection {
@@ -79,7 +79,7 @@ int selection_end(selection *s);
 /* ---- slice_window.c ---- */
 /* Whether the command reads so many slices of one partition that a page may need only some. */
 bool slice_window_applies(const read_command *c);
-/* Has the result of coordinate_read, but sends only the slices that the page reaches. */
+/* Like coordinate_read, but sends the replicas only the slices that the page reaches. */
 int co_fn slice_window_read(coordinator *c, request *rq, const read_request *q, read_result **ret);
 
 /* ---- thresholds.c ---- */

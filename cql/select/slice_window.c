@@ -8,8 +8,8 @@
 
 enum { WINDOW_GROWTH = 8, WINDOW_MIN = 64 };
 
-/* How many slices the cursor has left behind, in the direction of the read. At least one remains,
- * because a command without slices reads all rows. */
+/* Returns how many slices the cursor has passed, in the direction of the read. At least one slice
+ * remains, because a command without slices reads all rows. */
 static uint32_t slices_passed(const read_command *c)
 {
     uint32_t low = 0, high = c->resume_clustering.p ? c->n_slices - 1 : 0;

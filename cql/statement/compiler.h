@@ -13,7 +13,7 @@ typedef struct compiler {
     const char *keyspace; /* "" if there is none */
     request rq;           /* the client's, but with the statement's arena */
     const table *table;   /* the statement's table */
-    const table *closed;  /* one of its tables that a restore keeps closed; NULL: none */
+    const table *closed;  /* a table of the statement that a restore keeps closed; NULL: none */
     unsigned n_markers;
     column_spec *markers;
     bool selecting;        /* in a SELECT clause: terms may have columns in them */

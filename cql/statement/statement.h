@@ -63,8 +63,8 @@ struct statement {
     const table *table;
     const struct masks *masks; /* of the table whose values it can return; NULL: none */
     bool aggregates_by_key;    /* SHAPE_AGGREGATE */
-    bool has_rare_steps;       /* it has timeouts, or a closed table */
-    const table *closed;       /* one of its tables that a restore keeps closed; NULL: none */
+    bool has_rare_steps;       /* it has USING TIMEOUT or a closed table (run_rare_steps) */
+    const table *closed; /* a table of the statement that a restore keeps closed; NULL: none */
     unsigned n_timeouts, n_functions;
     const struct term *const *timeouts; /* USING TIMEOUT */
     const function_use *functions;
@@ -103,7 +103,7 @@ bool prepared_cache_put(prepared_cache *c, bytes id, statement *s);
  * statement. Returns false if another text has reserved the id. */
 bool prepared_cache_reserve(prepared_cache *c, uint32_t id, uint32_t fingerprint);
 void prepared_cache_drop(prepared_cache *c, bytes id);
-/* Grows when a statement is added or dropped, or its columns change. */
+/* Returns a counter that grows when a statement is added or dropped, or its columns change. */
 uint64_t prepared_cache_changes(const prepared_cache *c);
 /* Returns the numbers of cached and of evicted statements. */
 void prepared_cache_count(prepared_cache *c, uint64_t *ret_n, uint64_t *ret_evicted);

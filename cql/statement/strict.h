@@ -1,4 +1,5 @@
-/* strict.h: the setting strict_cql, which refuses a client's extensions of Cassandra 5.0.
+/* strict.h: the setting strict_cql, which refuses CQL from clients that Cassandra 5.0 does not
+ * support.
  *
  * Thread: any worker.
  * Manual: docs/develop/testing-applications.md.
@@ -11,9 +12,8 @@ static inline bool strict_applies(const cql *q, const request *rq)
     return q->limits.is_strict && rq->client;
 }
 
-/* Fails with `code`, which is Cassandra's error, if the setting applies and `extension` is not
- * NULL.
- */
+/* Refuses a statement if strict_cql applies and `extension`, the name of the unsupported feature,
+ * is not NULL. `code` is the error that Cassandra would return. */
 static inline int strict_check(const cql *q, const request *rq, int code, const char *extension)
 {
     return extension && strict_applies(q, rq)

@@ -166,7 +166,8 @@ static bool has_pivots(const schema *s)
     return pivots;
 }
 
-/* The provider of a stored table whose rows clients see in another form; NULL: there is none. */
+/* Returns the provider of a stored table whose rows clients see in another form, or NULL if the
+ * table has none. */
 static virtual_fn *find_shown(const schema *s, const table *t)
 {
     if (strcmp(t->keyspace, "system_schema") != 0)

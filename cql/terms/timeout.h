@@ -1,7 +1,7 @@
 /* timeout.h: ScyllaDB's USING TIMEOUT.
  *
- * The timeout is of the whole execution: one page of a SELECT, with all its reads. Of several
- * timeouts, as in a batch, the shortest applies. It replaces that of a service level.
+ * The timeout covers the whole execution: one page of a SELECT, with all its reads. Of several
+ * timeouts, as in a batch, the shortest applies. It replaces the timeout of a service level.
  *
  * Errors: ERR_INVALID for a value that is no whole number of milliseconds.
  */

@@ -7,33 +7,33 @@
 #include "model/index/index_options.h"
 #include "model/index/matcher.h"
 
-/* With ALLOW FILTERING, more lookups may cost more than the scan. */
+/* The most lookups of a union in a query with ALLOW FILTERING. More may cost more than the scan. */
 enum { OPTIONAL_UNION_MAX = 32 };
-enum { ESTIMATED_ROWS = 100 }; /* the page for which the lookups of a branch are compared */
+enum { ESTIMATED_ROWS = 100 }; /* the page size at which the lookups of a branch are compared */
 
 /* The least form behind all that compare equal. */
-static bytes form_behind(bytes form, arena *a)
+static bytes successor_form(bytes form, arena *a)
 {
     return arena_join(a, form, bytes_of((const uint8_t *)"", 1));
 }
 
-static void set_end(index_clause *q, const index_def *ix, const filter *f, arena *a)
+static void set_range_bound(index_clause *q, const index_def *ix, const filter *f, arena *a)
 {
     ast_operator op = f->r->op;
     bytes form = index_form(ix, BYTES_NULL, f->values[0], a);
     q->match = INDEX_RANGE;
     *(op == AST_GT || op == AST_GE ? &q->value : &q->to) =
-        op == AST_GT || op == AST_LE ? form_behind(form, a) : form;
+        op == AST_GT || op == AST_LE ? successor_form(form, a) : form;
 }
 
-/* The clause for one of the values of a condition. */
+/* Builds the index clause for value i of a condition. */
 static int bind_value(const index_condition *by, const filter *f, unsigned i, exec *x,
                       index_clause *ret)
 {
     const index_def *ix = by->index;
     arena *a = x->rq.arena;
     filter until = {0};
-    bytes *parts = arena_array(a, bytes, by->r->n_columns); /* the index is that of the first */
+    bytes *parts = arena_array(a, bytes, by->r->n_columns); /* the index is on the first column */
     int r = by->until ? filter_bind(by->until, x, &until) : 0;
     if (r < 0 || (r = restriction_split(by->r, x, f->values[i], parts)) < 0)
         return r;
@@ -41,11 +41,11 @@ static int bind_value(const index_condition *by, const filter *f, unsigned i, ex
     if (by->r->op == AST_LIKE)
         *ret = index_clause_like(ix, f->values[i], a);
     else if (operator_is_slice(by->r->op))
-        set_end(ret, ix, f, a);
+        set_range_bound(ret, ix, f, a);
     else
         *ret = index_clause_equal(ix, f->map_key, parts[0], a);
     if (by->until)
-        set_end(ret, ix, &until, a);
+        set_range_bound(ret, ix, &until, a);
     return 0;
 }
 
@@ -55,7 +55,7 @@ static int bind_value(const index_condition *by, const filter *f, unsigned i, ex
 typedef struct lookups {
     index_clause *first, *last;
     unsigned n;                        /* TOO_MANY: the list is incomplete */
-    bool names_rows, names_partitions; /* some of its indexes do */
+    bool names_rows, names_partitions; /* whether any of the indexes lists rows, or partitions */
 } lookups;
 
 enum { TOO_MANY = INDEX_UNION_MAX + 1 };
@@ -68,8 +68,8 @@ typedef struct binding {
     index_clause *last; /* NULL: there is none yet */
     unsigned n;
     bool finds_nothing;
-    unsigned most;      /* lookups of one clause */
-    bool saves_lookups; /* each branch takes its fewest lookups instead of its fewest rows */
+    unsigned most;      /* the limit on the lookups of one clause */
+    bool saves_lookups; /* choose each branch's union by fewest lookups, not by fewest rows */
 } binding;
 
 static int co_fn bind_condition(const binding *b, const index_condition *by, lookups *ret)
@@ -96,7 +96,8 @@ static int co_fn bind_condition(const binding *b, const index_condition *by, loo
     return r;
 }
 
-/* Returns the position of the list that finds the fewest rows. */
+/* Asks a replica which of the n lists of lookups finds the fewest rows, and returns its
+ * position. */
 static unsigned co_fn estimate_cheapest(const binding *b, const lookups *all, unsigned n)
 {
     index_clause clauses[INDEX_CLAUSES_MAX];
@@ -190,7 +191,8 @@ static bool is_upgraded(const exec *x)
     return coordinator_all_run(x->q->c, x->rq.env, RELEASE_0_8);
 }
 
-/* A statement that may filter does without its unions where they would get it refused. */
+/* Whether to read without the unions: for a single row, before all nodes are upgraded, or if the
+ * statement may filter and a guardrail would refuse the unions. */
 static bool skips_unions(const restrictions *w, const exec *x)
 {
     const guardrails *g = guards_of_read(x, w->table->keyspace);
@@ -218,7 +220,8 @@ static int co_fn bind_unions(const restrictions *w, binding *b)
                            INDEX_UNION_MAX);
 }
 
-/* 0.7.0 cannot read an index in descending order, so the partition is then filtered. */
+/* Release 0.7.0 cannot read an index in descending order, so until all nodes are upgraded, a
+ * reversed read filters the partition. */
 int co_fn index_clauses_bind(const restrictions *w, exec *x, read_command *cmd, bool *ret_nothing)
 {
     binding b = {x, w->table->in, cmd, .most = 1};

@@ -3,8 +3,8 @@
 #include "cql/where/usable_indexes.h"
 #include "model/index/vector_options.h"
 
-/* A condition on one column. IN is a lookup for each value. */
-static union_choices of_column(const table *t, const restriction *r)
+/* Finds the union for a condition on one column. IN has a lookup for each value. */
+static union_choices find_column_unions(const table *t, const restriction *r)
 {
     restriction one = *r;
     one.op = r->op == AST_IN ? AST_EQ : r->op;
@@ -15,7 +15,8 @@ static union_choices of_column(const table *t, const restriction *r)
     return (union_choices){1, {{{ix, r}}}, sai != NULL, true};
 }
 
-/* Makes a bound the other end of a range that is among the choices. */
+/* Merges a bound into a range on the same index among the choices, as its other end. Returns false
+ * if there is no such range. */
 static bool join_range(union_choices *all, const index_union *bound)
 {
     const index_condition *b = &bound->by;
@@ -29,17 +30,20 @@ static bool join_range(union_choices *all, const index_union *bound)
     return false;
 }
 
-/* As for a whole WHERE clause, SAI answers a column if it answers one of its conditions. */
+/* Whether SAI answers any of the branch's conditions on r's column. As in a whole WHERE clause, SAI
+ * then answers that column. */
 static bool has_sai_on_column(const table *t, const conjunction *b, const restriction *r)
 {
     for (const restriction *other = b->all; r->n_columns == 1 && other < b->all + b->n; other++)
-        if (other->n_columns == 1 && *other->columns == *r->columns && of_column(t, other).is_sai)
+        if (other->n_columns == 1 && *other->columns == *r->columns &&
+            find_column_unions(t, other).is_sai)
             return true;
     return false;
 }
 
-/* A row of a branch meets each of its conditions, so any one of them finds it. */
-static union_choices of_branch(const table *t, const conjunction *b, arena *a)
+/* Finds the unions for one branch of an OR. A matching row meets each of the branch's conditions,
+ * so the union of any one condition finds it. */
+static union_choices find_branch_unions(const table *t, const conjunction *b, arena *a)
 {
     union_choices all = {.is_sai = true, .is_allowed = true};
     unsigned n_conditions = 0;
@@ -60,11 +64,11 @@ static union_choices of_branch(const table *t, const conjunction *b, arena *a)
 union_choices restriction_find_unions(const table *t, const restriction *r, arena *a)
 {
     if (r->op != AST_OR)
-        return of_column(t, r);
+        return find_column_unions(t, r);
     union_choices *branches = arena_array(a, union_choices, r->n_branches);
     union_choices all = {1, {{.n_branches = r->n_branches, .branches = branches}}, true, true};
     for (unsigned i = 0; i < r->n_branches; i++) {
-        branches[i] = of_branch(t, &r->branches[i], a);
+        branches[i] = find_branch_unions(t, &r->branches[i], a);
         if (!branches[i].n)
             return (union_choices){0};
         all.is_sai &= branches[i].is_sai;

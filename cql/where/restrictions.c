@@ -22,7 +22,7 @@ typedef struct where {
     restriction *all;
     bool *used; /* became part of a key or a slice */
     unsigned n_ors;
-    restriction *ors; /* which are not among `all` */
+    restriction *ors; /* the ORs, which are not in `all` */
 } where;
 
 static bool is_lower(ast_operator op)
@@ -393,7 +393,8 @@ static int read_relations(where *w, const ast_relations *rels, restrictions *ret
     return check_conflicts(w);
 }
 
-/* Returns what Cassandra 5.0 lacks of a restriction that it can parse, or NULL. */
+/* Describes a restriction that Cassandra 5.0 can parse but does not support. Returns NULL for any
+ * other. */
 static const char *find_extension(const restriction *r)
 {
     if (r->op == AST_NE)
@@ -451,7 +452,7 @@ static int or_relation(where *w, const ast_relation *rel)
     return rc;
 }
 
-/* A partition key is never null, so IS NOT NULL on it restricts nothing. */
+/* Removes IS NOT NULL on partition key columns, which are never null. */
 static void drop_key_null_tests(where *w)
 {
     unsigned n = 0;
@@ -582,8 +583,9 @@ static bool is_left(const where *w, const restrictions *ret, unsigned i)
     return !w->used[i] || (!ret->key_complete && w->all[i].columns[0]->kind == COLUMN_CLUSTERING);
 }
 
-/* The index for restriction i, or NULL. A query with ALLOW FILTERING takes none for a tuple. With
- * one it could not have ORDER BY or an IN on the partition key, and a guardrail may refuse it. */
+/* Returns the index for restriction i, or NULL. A query with ALLOW FILTERING uses no index for a
+ * tuple: with an index, it could not have ORDER BY or an IN on the partition key, and a guardrail
+ * might refuse it. */
 static const index_def *index_for(const where *w, const restrictions *ret, unsigned i)
 {
     const restriction *r = &w->all[i];
@@ -685,8 +687,9 @@ static bool add_unions(const where *w, const restriction *r, index_union *all, u
     return found.is_allowed;
 }
 
-/* With the partition key and ALLOW FILTERING, an IN stays a filter, which costs less in a small
- * partition. `is_sai`: SAI answers all conditions. */
+/* Finds the unions for the remaining IN and OR restrictions. With the partition key and ALLOW
+ * FILTERING, an IN stays a filter, which costs less in a small partition. is_sai means that SAI
+ * answers all conditions. */
 static void place_unions(where *w, restrictions *ret, unsigned n_left, bool is_sai)
 {
     if (w->allow_filtering && ret->key_complete && !ret->index && !w->n_ors)
@@ -732,8 +735,9 @@ static bool key_index_allows_filter(const where *w, const restrictions *ret)
     return indexed && ret->key_single && !w->n_ors;
 }
 
-/* The index may not be read, or it finds more: values that have further terms, addresses of the
- * other family, or rows that match only the first column of a tuple. */
+/* Whether the indexed restriction must also be a filter. It must if the index might not be read, or
+ * finds extra rows: values that have further terms, addresses of the other family, or rows that
+ * match only the first column of a tuple. */
 static bool filters_indexed(const restrictions *r)
 {
     return r->n_alternatives || r->n_unions || restrictions_skip_index(r) ||
@@ -741,8 +745,9 @@ static bool filters_indexed(const restrictions *r)
            (index_tokenizes(r->index) && r->indexed->op == AST_EQ);
 }
 
-/* As in ScyllaDB, a test for null on a clustering column needs no ALLOW FILTERING if the columns
- * before it are given or tested too. Returns how many leading columns are. */
+/* Returns how many leading clustering columns are given or tested for null. As in ScyllaDB, a test
+ * for null on a clustering column needs no ALLOW FILTERING if the columns before it are given or
+ * tested too. */
 static unsigned count_given_columns(const where *w, const restrictions *ret)
 {
     bool *tested = arena_array(w->c->rq.arena, bool, w->t->n_clustering + 1);
@@ -763,7 +768,7 @@ static int refuse_filter(where *w, const restrictions *ret, const restriction *r
     return clustering_gap(w, ret, col);
 }
 
-/* Whether the row that a partition without rows gives for its static columns can pass a filter. */
+/* Whether a filter can match the static row that is returned for a partition without rows. */
 static bool can_pass_static_row(const restriction *r)
 {
     for (const conjunction *b = r->branches; r->n_branches && b < r->branches + r->n_branches;

@@ -29,7 +29,7 @@ static inline bool operator_tests_members(ast_operator op)
     return op == AST_CONTAINS || op == AST_NOT_CONTAINS || operator_tests_keys(op);
 }
 
-/* IS [NOT] NULL */
+/* Whether the operator is IS NULL or IS NOT NULL. */
 static inline bool operator_tests_null(ast_operator op)
 {
     return op == AST_IS || op == AST_IS_NOT;
@@ -61,7 +61,7 @@ typedef struct restriction {
     const conjunction *branches;
 } restriction;
 
-/* Whether it gives the members of a collection, or an entry of a map. */
+/* Whether the restriction tests the members of a collection, or an entry of a map. */
 static inline bool restriction_tests_members(const restriction *r)
 {
     return operator_tests_members(r->op) || r->map_key;
@@ -74,8 +74,8 @@ typedef struct index_condition {
     const restriction *until; /* the other end of a range, or NULL */
 } index_condition;
 
-/* The lookups that find all rows of one restriction: one for each value of a condition, or for an
- * OR those of one choice in each branch (index_unions.h). */
+/* The index lookups that find all rows of one restriction. A condition has one lookup for each
+ * value. An OR has the lookups of one choice in each branch (index_unions.h). */
 typedef struct index_union {
     index_condition by;
     unsigned n_branches;
@@ -102,19 +102,19 @@ typedef struct restrictions {
     unsigned n_filters;
     const restriction **filters;
     unsigned n_compared;
-    const restriction **compared; /* the filters, with the conditions of an OR in its place */
+    const restriction **compared; /* the filters, with each OR replaced by its conditions */
     bool passes_static_row;       /* a partition's static row may match on its own */
     const index_def *index;       /* the index that finds the rows */
     const restriction *indexed;   /* the restriction that it answers, or NULL */
     const restriction *until;     /* of an ordered index: the other end, or NULL */
-    /* Other conditions whose index may be read instead (index_clauses.h). Where there are any, or
-     * the index is skipped, `indexed` and `until` are among the filters. */
+    /* Other conditions whose index may be read instead of `index` (index_clauses.h). If there are
+     * any, or `index` is skipped, `indexed` and `until` are among the filters. */
     unsigned n_alternatives;
     const index_condition *alternatives;
     /* For IN and OR: unions that may be read instead (index_unions.h). */
     unsigned n_unions;
     const index_union *unions;
-    bool relies_on_unions; /* without them, the statement would need ALLOW FILTERING */
+    bool relies_on_unions; /* without the unions, the statement would need ALLOW FILTERING */
 } restrictions;
 
 /* A single row is read by its key, and not found through a SASI or SAI index. */

@@ -367,7 +367,7 @@ static bool co_fn match_by_rules(const filter *f, const row_values *v, pace *pac
     return found != operator_is_negated(op);
 }
 
-/* A null matches only IS NULL, not even a negated operator. */
+/* Whether a row passes one filter. A null matches only IS NULL, not even a negated operator. */
 static bool co_fn filter_match(const filter *f, const row_values *v, pace *pace)
 {
     const restriction *r = f->r;

@@ -35,7 +35,7 @@ typedef struct filter {
     const struct index_search *search; /* LIKE, and `:` */
     /* For other operators: the values after analysis, sorted. */
     bytes *forms;
-    struct filter **branches; /* of an OR: the filters of each */
+    struct filter **branches; /* for an OR: the filters of each branch */
 } filter;
 bool operator_holds(ast_operator op, int cmp);
 int filter_bind(const restriction *r, exec *x, filter *f);

@@ -16,10 +16,11 @@ static inline bool index_tokenizes(const index_def *ix)
  * entries.
  */
 bool index_has_target(const index_def *ix, const restriction *r);
-/* For restriction.rules. The other functions need that to be set. */
+/* Finds the index whose analyzer decides what matches, for restriction.rules. The functions below
+ * need restriction.rules to be set. */
 const index_def *restriction_find_rules(const table *t, const restriction *r);
 const index_def *restriction_find_index(const table *t, const restriction *r);
 const index_def *restriction_find_sai(const table *t, const restriction *r);
-/* SAI answers (a, b) = (1, 2), or an IN with one tuple, if each column has such an index. Returns
- * that of the first column. */
+/* Returns the SAI index of a tuple's first column, if every column has one. SAI then answers (a, b)
+ * = (1, 2), or an IN with one tuple. */
 const index_def *restriction_find_tuple_index(const table *t, const restriction *r);
