@@ -90,7 +90,8 @@ static void co_fn on_import(void *arg, import_event *e)
     coordinator_import_into_views(n->coordinator, e->table, e->done);
 }
 
-/* The storage keeps its list until restore_finish, so an interrupted start reports them again. */
+/* Reports the tables that were restored from files to the continuous backup. Storage keeps its list
+ * until restore_finish, so an interrupted start reports them again. */
 static void co_fn note_restored_tables(node *n)
 {
     const restored_table *t;

@@ -16,8 +16,8 @@ admission *admission_free(admission *a);
 /* False: one too many. ret_refused counts refusals so far, for a log that is not flooded. */
 bool admission_enter(admission *a, const char *ip, uint64_t *ret_refused);
 void admission_leave(admission *a, const char *ip);
-/* The same for a connection whose client a load balancer has yet to name. It counts only towards
- * the total. */
+/* Like admission_enter and admission_leave, for a connection whose client address a load balancer
+ * has yet to send. It counts only towards the total. */
 bool admission_enter_unnamed(admission *a, uint64_t *ret_refused);
 void admission_leave_unnamed(admission *a);
 /* Of the requests of an address; until the last connection from there has left. */

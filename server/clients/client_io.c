@@ -26,8 +26,8 @@ void co_fn client_io_end(connection *c)
     worker_remove(c->worker, c);
 }
 
-/* Whether a transfer has moved almost nothing for STALL_US, and others wait for memory. Logs why
- * the connection has to be closed then. */
+/* Whether a transfer has moved almost nothing for STALL_US while other connections wait for memory.
+ * If so, logs why the connection must be closed. */
 static bool is_stalled(const connection *c, transfer *t, uint64_t moved, const char *what)
 {
     env *e = c->worker->env;
@@ -68,7 +68,8 @@ int co_fn client_wait(connection *c, size_t n, bool trusted)
     return stream_wait(c->stream, n, client_idle_deadline(w));
 }
 
-/* A message that took the reserve for want of shared memory does not keep it from large reads. */
+/* A message that took the budget's reserve for lack of shared memory yields it while waiting, so
+ * that large reads can use it. */
 int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t received)
 {
     int64_t idle = client_idle_deadline(c->worker);
@@ -91,7 +92,8 @@ static void charge_output(connection *c, size_t unsent)
     account_resize(c->account, &c->unsent_charged, unsent);
 }
 
-/* Runs while at least the allowance is unsent. That includes all the time that client_send_piece
+/* Charges the unsent answers to the connection, and closes it if the client stalls. Runs while at
+ * least ACCOUNT_ALLOWANCE bytes are unsent. That includes all the time that client_send_piece
  * waits, when its request holds the memory of a whole answer. */
 static void co_fn watch_output(void *arg)
 {

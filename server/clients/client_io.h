@@ -12,7 +12,7 @@
 
 enum {
     BEFORE_LOGIN_MAX = 8 << 10, /* of a message, of buffered input and of unsent answers */
-    TOKEN_LOGIN_MAX = 32 << 10, /* of a message before a login, if the node takes tokens */
+    TOKEN_LOGIN_MAX = 32 << 10, /* the size of a message before login, if tokens are on */
     UNSENT_MAX = 1 << 20,       /* no request starts while more than this is unsent */
     ANSWER_PIECE = 256 << 10,   /* larger answers are encoded while the client reads them */
 };
@@ -23,7 +23,7 @@ void client_io_begin(worker *w, connection *c, stream *s, client_port port);
 void co_fn client_io_end(connection *c);
 
 /* ---- input ---- */
-/* The largest message of a client that has not logged in. */
+/* Returns the size limit for a message of a client that has not logged in. */
 size_t client_max_before_login(const connection *c);
 int64_t client_idle_deadline(const worker *w);
 /* Waits for n bytes of input, up to the idle timeout. `trusted` means that the client has logged
@@ -32,16 +32,17 @@ int co_fn client_wait(connection *c, size_t n, bool trusted);
 
 /* The progress of a message or of answers that hold memory. It begins with zeros. */
 typedef struct transfer {
-    memory_account *account; /* that the arriving message is charged to */
-    int64_t advanced_us;     /* when it last advanced; 0: it has not begun */
-    uint64_t moved;          /* its bytes until then */
+    memory_account *account; /* the account that the arriving message is charged to */
+    int64_t advanced_us;     /* when the transfer last advanced; 0: it has not begun */
+    uint64_t moved;          /* the bytes transferred by advanced_us */
 } transfer;
 /* Waits for n bytes of input, after `received` bytes of the message. */
 int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t received);
 
 /* ---- output ---- */
-/* A clock that stands while the client leaves answers unread. Requests wait by this clock, so those
- * of a slow client do not time out behind each other. Any worker; e is the caller's. */
+/* Returns the time by a clock that stops while the client leaves answers unread. Requests wait by
+ * this clock, so the requests of a slow client do not time out behind each other. Any worker; e is
+ * the caller's env. */
 static inline int64_t client_clock_us(const connection *c, env *e)
 {
     const int64_t since_us = c->unread_since_us;

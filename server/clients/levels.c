@@ -2,7 +2,7 @@
 
 #include "cql/auth/levels.h"
 
-/* Nothing of the level is used after the pause, during which the user's rights may be replaced. */
+/* The level must not be used after the pause, during which the user's rights may be replaced. */
 int co_fn level_await_rate(throttle how, request *rq, const char **ret_warning)
 {
     const role_level *level = rq->user ? user_level(rq) : NULL;
@@ -14,8 +14,8 @@ int co_fn level_await_rate(throttle how, request *rq, const char **ret_warning)
     return throttle_request(&how, rq, ret_warning);
 }
 
-/* The timeout is a default for USING TIMEOUT. It must stay out of request_limit.timeout_us, by
- * which the read queue judges the reads of all clients. */
+/* The level's timeout is a default for USING TIMEOUT. It must stay out of request_limit.timeout_us,
+ * by which the read queue decides whether the reads of all clients are slow. */
 void level_apply(request *rq)
 {
     const role_level *level = rq->user ? user_level(rq) : NULL;

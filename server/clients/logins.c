@@ -80,8 +80,9 @@ bool connection_needs_password(const node *n, const connection *c, arena *a)
            !certificate_identity(n, c->stream, a).p;
 }
 
-/* Drivers take any error in reply to a login for a refusal, after which Python's stops
- * reconnecting. They do retry after a closed connection. */
+/* Closes the connection instead of answering a login that could not be decided. Drivers take any
+ * error in reply to a login for a refusal, after which the Python driver stops reconnecting. They
+ * do retry after a closed connection. */
 static void close_undecided(connection *c)
 {
     c->login_undecided = true;

@@ -21,7 +21,8 @@ typedef struct request_slot {
 typedef struct request_load {
     unsigned workers;
     request_slot *slots;
-    _Atomic unsigned waiting; /* connections that wait for fewer bytes; only in the node's total */
+    /* Connections that wait for the load to fall; only in the node's total. */
+    _Atomic unsigned waiting;
 } request_load;
 
 static inline void request_load_init(request_load *l, unsigned workers)

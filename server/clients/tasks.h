@@ -33,19 +33,22 @@ static inline size_t tasks_allowance_bytes(const worker *w)
     return (w->stats.active - w->receiving) * ACCOUNT_ALLOWANCE;
 }
 
-/* No budget counts a request's stack either, and even one that waits in the read queue has it. So
- * when thousands of connections send at once, their requests wait before they start. Pipelines stop
- * at half of this limit, so they alone never delay other connections. */
+/* Whether the worker runs so many requests that new ones must wait before they start, as when
+ * thousands of connections send at once. No budget counts a request's stack, which even a request
+ * in the read queue holds. Pipelines stop at half of this limit, so they alone never delay other
+ * connections. */
 static inline bool tasks_are_too_many(const worker *w)
 {
     return tasks_allowance_bytes(w) > 2 * w->memory_share;
 }
+/* Whether a new request must call tasks_wait_for_start: there are too many, or others wait
+ * already. */
 static inline bool tasks_have_to_wait(const worker *w)
 {
     return tasks_are_too_many(w) || w->next_start.held;
 }
-/* Waits in the order of arrival, for at most the read timeout, against which the caller counts the
- * wait. Returns its length. */
+/* Waits, in arrival order, until the worker may start another request, but at most for the read
+ * timeout. Returns the time waited, which the caller counts against that timeout. */
 int64_t co_fn tasks_wait_for_start(worker *w);
 
 /* ---- bursts ----

@@ -1,4 +1,4 @@
-/* throttle.h: holds a client's request to a rate. Both protocols use it.
+/* throttle.h: applies a rate limit to a client's request. Both protocols use it.
  *
  * A request takes its token when it is known to read or write user tables, and before its timeout
  * begins. So no rate applies to logins, heartbeats, system tables or statements on the schema.
@@ -13,18 +13,18 @@ typedef struct throttle {
     connection *runs_on;      /* the client's connection, or its proxy (native/handoff.h) */
     const connection *client; /* the client's connection */
     token_bucket *bucket;     /* it must outlive the call */
-    const char *name;         /* of the limit in messages, such as "global limit" */
+    const char *name;         /* the limit's name in messages, such as "global limit" */
     bool refuses;             /* the client prefers an error to a pause */
 } throttle;
 
-/* Takes a token, and pauses until it may be used. It needs rq->work, whose limit gets the pause.
- * After a pause, *ret_warning is a warning for the client; ret_warning may be NULL.
- * ERR_OVERLOADED: there is no token, and the client refuses to wait or its connection is closing.
- */
+/* Takes a token from the bucket, and pauses until the token may be used. It needs rq->work, and
+ * records the pause in its limit. After a pause, *ret_warning is a warning for the client;
+ * ret_warning may be NULL. ERR_OVERLOADED: there is no token, and the client refuses to wait or its
+ * connection is closing. */
 int co_fn throttle_request(const throttle *t, request *rq, const char **ret_warning);
 
-/* Shortens a request's wait for its start to the time since the last pause on its connection. The
- * earlier part was caused by a rate, and does not count against a timeout. */
+/* Reduces a request's queued_us to the time since the last pause on its connection. A rate limit
+ * caused the earlier part of the wait, which does not count against a timeout. */
 static inline void throttle_excuse_wait(const connection *c, request_limit *limit)
 {
     const int64_t since_us = env_mono_us(c->worker->env) - c->resumed_us;

@@ -9,9 +9,9 @@
 #include "server/identity/ldap_servers.h"
 
 enum {
-    RUNNING_MAX = POOL_IDENTITY_THREADS - 1, /* the keys of tokens have the last thread */
-    WAITING_MAX = 512,                       /* logins, and also checks without a verdict */
-    PENDING_FOR_NAME_MAX = 4,                /* so that guesses for one name leave threads free */
+    RUNNING_MAX = POOL_IDENTITY_THREADS - 1, /* the last thread is for loading token keys */
+    WAITING_MAX = 512,        /* limits both the waiting logins and the pending checks */
+    PENDING_FOR_NAME_MAX = 4, /* so that guesses for one name leave threads free */
     REMEMBERED_MAX = 4096,
     PASSWORD_BYTES_MAX = 1024,
     PROBE_INTERVAL_US = 10000000,
@@ -22,10 +22,10 @@ typedef struct check {
     directory *directory;
     unsigned refs;
     password_digest key; /* of the name and the password */
-    list remembered;     /* directory.remembered */
+    list remembered;     /* link in directory.remembered */
     int64_t begun_us;
-    /* Until the verdict. */
-    list pending; /* directory.pending */
+    /* The following members are used until the verdict. */
+    list pending; /* link in directory.pending */
     buf name, password;
     co_event ended;
     /* The verdict. */
@@ -67,7 +67,8 @@ static void check_unref(check *c)
     free(c);
 }
 
-/* Returns whether the check was remembered. The caller then has the list's reference. */
+/* Removes a check from the cache, and returns whether it was there. The caller then owns the
+ * cache's reference. */
 static bool unlist(check *c)
 {
     directory *d = c->directory;
@@ -154,7 +155,8 @@ static int co_fn ask_servers(directory *d, const check *c, err_info *err)
     return r;
 }
 
-/* It has its own coroutine, because it may outlast the logins that wait for it. */
+/* Runs a check, and stores its verdict. It has its own coroutine, because it may outlast the logins
+ * that wait for it. */
 static void co_fn run_check(void *arg)
 {
     check *c = arg;
@@ -170,7 +172,7 @@ static void co_fn run_check(void *arg)
     d->n_pending--;
     co_signal(d->tasks->env, &c->ended);
     if (c->result == ERR_UNAVAILABLE && unlist(c))
-        c->refs--; /* this coroutine's remains */
+        c->refs--; /* this coroutine still holds its own reference */
     check_unref(c);
 }
 
@@ -182,7 +184,7 @@ typedef struct login {
     password_digest key;
 } login;
 
-/* Returns a reference. */
+/* Starts the check of a login, and returns a reference to it. */
 static check *begin_check(directory *d, const login *l)
 {
     check *c = xzalloc(sizeof *c);
@@ -205,7 +207,8 @@ static unsigned pending_for(const directory *d, bytes name)
     return n;
 }
 
-/* During an outage one check at a time tries the servers, and other logins do not wait for it. */
+/* Fails if no further check may start. During an outage, one check at a time tries the servers, and
+ * other logins do not wait for it. */
 static int check_room(const directory *d, bytes name, err_info *err)
 {
     if (d->is_down && d->n_pending)
@@ -246,8 +249,9 @@ static int co_fn check_login(void *arg, err_info *err)
     return r;
 }
 
-/* Many servers accept a bind with an empty password as an anonymous one (RFC 4513, 5.1.2). Some end
- * a password at a zero byte, and some close the connection after a large one. */
+/* Whether a password is safe to send to a server. Many servers accept a bind with an empty password
+ * as an anonymous one (RFC 4513, 5.1.2). Some end a password at a zero byte, and some close the
+ * connection after a large one. */
 static bool is_possible_password(bytes password)
 {
     return password.n && password.n <= PASSWORD_BYTES_MAX && !memchr(password.p, 0, password.n);

@@ -16,15 +16,15 @@
 
 typedef struct directory directory;
 
-/* Contacts no server. ERR_CONFIG: libldap cannot be loaded. */
+/* Creates the directory client, and contacts no server. ERR_CONFIG: libldap cannot be loaded. */
 int directory_open(const config *c, background *tasks, directory **ret, err_info *err);
 directory *directory_free(directory *d); /* NULL is fine; returns NULL */
 
-/* Any worker. ERR_BAD_CREDENTIALS: a refusal. ERR_UNAVAILABLE: no server has decided in time, or
- * too many logins wait. */
+/* Checks a name and a password. Any worker. ERR_BAD_CREDENTIALS: the directory refuses them.
+ * ERR_UNAVAILABLE: no server has decided in time, or too many logins are waiting. */
 int co_fn directory_check(directory *d, const request *rq, bytes name, bytes password);
-/* Later logins use no verdict of a check that has begun by now, and try a refused search_dn again.
- */
+/* Discards the cached verdicts, including those of running checks, and lets later logins try a
+ * refused search_dn again. */
 void directory_forget(directory *d);
-/* Appends the servers. Their strings are in the arena. */
+/* Appends the status of each server to `to`, with its strings in the arena. */
 void directory_list_servers(const directory *d, arena *a, service_statuses *to);

@@ -14,15 +14,17 @@
 
 typedef struct issuer issuer;
 
-/* Does not wait for the keys. ERR_CONFIG: OpenSSL cannot be loaded. */
+/* Creates the token verifier, and does not wait for its keys. ERR_CONFIG: OpenSSL cannot be
+ * loaded. */
 int issuer_open(const config *c, background *tasks, issuer **ret, err_info *err);
 issuer *issuer_free(issuer *i); /* NULL is fine; returns NULL */
 
-/* Any thread. Fails as a load of keys_file would. */
+/* Checks that keys_file can be loaded. Any thread. */
 int issuer_check_file(env *e, const config *c, err_info *err);
-/* Its strings are in the arena, or the configuration's. */
+/* Returns the status of the issuer's keys. Its strings belong to the arena or the configuration. */
 service_status issuer_status(const issuer *i, arena *a);
 
-/* Any worker. Returns "jwt:ISSUER#SUBJECT" in rq's arena. ERR_BAD_CREDENTIALS: a refusal.
- * ERR_UNAVAILABLE: the token's key is unknown, and the keys cannot be loaded. */
+/* Verifies a token, and returns its identity, "jwt:ISSUER#SUBJECT", in rq's arena. Any worker.
+ * ERR_BAD_CREDENTIALS: the token is refused. ERR_UNAVAILABLE: the token's key is unknown, and the
+ * keys cannot be loaded. */
 int co_fn issuer_check(issuer *i, const request *rq, bytes text, bytes *ret_identity);

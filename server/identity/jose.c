@@ -21,7 +21,8 @@ bytes jose_decode(bytes text, arena *a)
     return valid ? bytes_of(plain, n) : BYTES_NULL;
 }
 
-/* Jansson recurses deeper than a coroutine's stack allows. */
+/* Whether JSON text is nested deeper than DEPTH_MAX. Jansson would recurse deeper than a
+ * coroutine's stack allows. */
 static bool is_too_deep(bytes text)
 {
     int depth = 0;

@@ -5,10 +5,11 @@
 #include "base/arena.h"
 #include "base/errors.h"
 
-/* Decodes base64url without padding into the arena. Returns null if the text is not that. */
+/* Decodes base64url without padding into the arena. Returns null if the text is malformed. */
 bytes jose_decode(bytes text, arena *a);
-/* Parses a JSON object whose names are unique. The caller releases it with json_decref. Returns
- * NULL and sets ERR_INVALID otherwise; the message quotes no input, and err may be NULL. */
+/* Parses a JSON object, which the caller releases with json_decref. Returns NULL and sets
+ * ERR_INVALID if the text is malformed or has duplicate names. The message quotes no input, and err
+ * may be NULL. */
 json_t *jose_parse_object(bytes text, err_info *err);
 /* A member's text, which lives as long as the object. NULL if it is missing or not a string. */
 const char *jose_text(const json_t *object, const char *name);

@@ -11,7 +11,7 @@ enum { KEYS_MAX = 100, MODULUS_BYTES_MIN = 256, MODULUS_BYTES_MAX = 1024, EXPONE
 
 /* ---- one key; the readers return why it is unusable, or NULL ---- */
 
-/* Some serializers write null for a missing member. */
+/* Whether a member is absent or null. Some serializers write null for a missing member. */
 static bool is_missing(const json_t *object, const char *name)
 {
     const json_t *value = json_object_get(object, name);
@@ -24,7 +24,8 @@ static bool is_missing_or(const json_t *object, const char *name, const char *te
     return given ? strcmp(given, text) == 0 : is_missing(object, name);
 }
 
-/* Without leading zeros. Some issuers pad their base64. Empty if the member is not valid. */
+/* Decodes a base64url member as a number without leading zeros. Padding is allowed, because some
+ * issuers add it. Returns an empty result if the member is not valid. */
 static bytes number_of(const json_t *object, const char *name, arena *a)
 {
     const char *text = jose_text(object, name);

@@ -19,16 +19,18 @@ typedef struct key_set {
     arena mem;
     unsigned n;
     issuer_key *at;
-    /* Issuers also publish keys for encryption and for other algorithms. */
+    /* The number of unusable keys. Issuers also publish keys for encryption and for other
+     * algorithms. */
     unsigned n_skipped;
-    const char *first_skipped; /* which key, and why */
+    const char *first_skipped; /* names the first skipped key, and the reason */
 } key_set;
 
-/* The set may be empty. ERR_INVALID: the text is not a key set. */
+/* Parses a JSON Web Key Set, which may have no keys. ERR_INVALID: the text is not a key set. */
 int key_set_read(bytes text, key_set **ret, err_info *err);
 key_set *key_set_ref(key_set *s);   /* NULL is fine */
 key_set *key_set_unref(key_set *s); /* NULL is fine; returns NULL */
 
-/* ERR_NOT_FOUND: no key has the token's kid. ERR_BAD_CREDENTIALS: the signature is wrong. A key
- * verifies only with its own algorithm. A token without a kid may be signed by any key. */
+/* Verifies a token's signature. A key verifies only with its own algorithm, and a token without a
+ * kid may be signed by any key. ERR_NOT_FOUND: no key has the token's kid. ERR_BAD_CREDENTIALS: the
+ * signature is wrong. */
 int key_set_verify(const key_set *s, const signature_engine *engine, const token *t, err_info *err);

@@ -71,20 +71,22 @@ static void interrupt(ldap_session *s)
 
 /* ---- connecting ---- */
 
-/* The server's own text is left out, because it could repeat what it was sent. */
+/* Sets the error for a failed step. The server's own text is left out, because it could repeat what
+ * the server was sent. */
 static int fail(err_info *err, const char *step, int code)
 {
     return err_set(err, ERR_UNAVAILABLE, "%s: %s", step, ldap_err2string(code));
 }
 
-/* The first call of libldap initializes it, and must not run beside another one. */
+/* Makes the first call of libldap, which initializes the library and must not run concurrently with
+ * another call. */
 static void initialize_library(void)
 {
     int version;
     ldap_get_option(NULL, LDAP_OPT_PROTOCOL_VERSION, &version);
 }
 
-/* These override ldap.conf and libldap's environment variables. */
+/* Sets the connection's options, which override ldap.conf and libldap's environment variables. */
 static int set_options(LDAP *ld, ldap_session *s, const ldap_check *c, err_info *err)
 {
     const struct timeval timeout = {c->timeout_ms / 1000, c->timeout_ms % 1000 * 1000};
@@ -136,8 +138,8 @@ static int bind_as(LDAP *ld, const char *dn, bytes password)
     return ldap_sasl_bind_s(ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
 }
 
-/* Whether the result of a bind is a verdict on the account. Some servers report a locked or
- * disabled account, or one without a password, by other codes than the first. */
+/* Whether the result of a bind refuses the account. Some servers report a locked or disabled
+ * account, or one without a password, by other codes than LDAP_INVALID_CREDENTIALS. */
 static bool is_refusal(int code)
 {
     return code == LDAP_INVALID_CREDENTIALS || code == LDAP_INAPPROPRIATE_AUTH ||
@@ -145,7 +147,8 @@ static bool is_refusal(int code)
            code == LDAP_CONSTRAINT_VIOLATION || code == LDAP_NO_SUCH_OBJECT;
 }
 
-/* The caller frees the result. Escaping keeps * and parentheses from changing the filter. */
+/* Returns the search filter with the name in place of each {0}; the caller frees it. The name is
+ * escaped, so that * and parentheses cannot change the filter. */
 static char *filter_for(const char *pattern, bytes name)
 {
     struct berval plain = {name.n, (char *)name.p}, escaped = {0};
@@ -160,7 +163,8 @@ static char *filter_for(const char *pattern, bytes name)
     return (char *)filter.p;
 }
 
-/* References to other servers are not entries. Active Directory adds them to most results. */
+/* Returns the DN of a search's only entry, and fails if there is none or several. References to
+ * other servers, which Active Directory adds to most results, are not entries. */
 static int take_single_entry(LDAP *ld, int code, LDAPMessage *found, char **ret_dn, err_info *err)
 {
     if (code != LDAP_SUCCESS && code != LDAP_SIZELIMIT_EXCEEDED)
@@ -199,7 +203,8 @@ static int find_entry(LDAP *ld, const ldap_check *c, char **ret_dn, err_info *er
     return r;
 }
 
-/* A server may take a bind with an empty password for an anonymous one, so none is sent. */
+/* Binds as the entry with the password. An empty password is refused without a bind, because a
+ * server may accept it as an anonymous one. */
 static int check_password(LDAP *ld, const char *dn, bytes password, err_info *err)
 {
     const int code = password.n ? bind_as(ld, dn, password) : LDAP_INVALID_CREDENTIALS;

@@ -28,7 +28,8 @@ struct ldap_servers {
 
 /* ---- one attempt ---- */
 
-/* A name lookup cannot be interrupted, so an attempt may outlive the check that has begun it. */
+/* One check against one server. A name lookup cannot be interrupted, so an attempt may outlive the
+ * check that has begun it. */
 typedef struct attempt {
     ldap_servers *servers;
     ldap_server *server;
@@ -91,8 +92,9 @@ static void co_fn run_attempt(void *arg)
     attempt_free(a);
 }
 
-/* Returns the engine's result, or ERR_UNAVAILABLE after ldap_options.timeout. */
-static int co_fn run_in_time(attempt *a, err_info *err)
+/* Runs an attempt and takes ownership of it. Returns the engine's result, or ERR_UNAVAILABLE after
+ * ldap_options.timeout. */
+static int co_fn run_with_timeout(attempt *a, err_info *err)
 {
     background *tasks = a->servers->tasks;
     const int64_t deadline = env_mono_us(tasks->env) + a->check.timeout_ms * 1000;
@@ -121,7 +123,8 @@ static bool is_due(const ldap_servers *s, const ldap_server *server)
            (!server->abandoned && env_mono_us(s->tasks->env) >= server->resumes_us);
 }
 
-/* Checks that ran at the same time count as one refusal. */
+/* Starts or doubles the pause after a server has refused search_dn. Checks that ran at the same
+ * time count as one refusal. */
 static void pause_after_refusal(ldap_servers *s, ldap_server *server)
 {
     const int64_t now_us = env_mono_us(s->tasks->env);
@@ -156,11 +159,12 @@ static bool is_verdict(int r)
     return r == 0 || r == ERR_BAD_CREDENTIALS;
 }
 
-/* Returns the engine's result, and records it in the server. */
+/* Checks a password against one server, updates the server's status, and returns the engine's
+ * result. */
 static int co_fn ask(ldap_servers *s, ldap_server *server, bytes name, bytes password,
                      err_info *err)
 {
-    const int r = run_in_time(attempt_new(s, server, name, password), err);
+    const int r = run_with_timeout(attempt_new(s, server, name, password), err);
     if (is_verdict(r))
         note_verdict(s, server);
     else if (!background_is_stopping(s->tasks))
@@ -191,7 +195,7 @@ int co_fn ldap_servers_check(ldap_servers *s, bytes name, bytes password, err_in
                    server->failure.text);
 }
 
-/* Without a password, the engine binds as no person, even if one has this name. */
+/* The probe has no password, so the engine never binds as a person, even if one has this name. */
 void co_fn ldap_servers_probe(ldap_servers *s)
 {
     err_info ignored = {0};

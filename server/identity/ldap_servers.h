@@ -1,7 +1,7 @@
 /* ldap_servers.h: the servers of ldap_options, which are asked in turn until one decides.
  *
  * A directory locks an account after some failed binds, and all nodes share search_dn. So a server
- * that has refused it is left alone for a pause, which doubles with each refusal.
+ * that has refused search_dn is not asked for a pause, which doubles with each refusal.
  *
  * Owner:  the caller of ldap_servers_open. The config and the background must outlive it.
  * Thread: that of the background.
@@ -17,9 +17,10 @@ typedef struct ldap_servers ldap_servers;
 int ldap_servers_open(const config *c, background *tasks, ldap_servers **ret, err_info *err);
 ldap_servers *ldap_servers_free(ldap_servers *s); /* NULL is fine; returns NULL */
 
-/* Gives each server ldap_options.timeout, and begins with the one that decided last. The stop of
- * the background interrupts it. It occupies one thread of POOL_IDENTITY.
- * ERR_BAD_CREDENTIALS: a server refuses. ERR_UNAVAILABLE: none has decided. */
+/* Checks a name and a password against the servers in turn, beginning with the one that decided
+ * last. Each server gets ldap_options.timeout. The check occupies one thread of POOL_IDENTITY, and
+ * a stop of the background interrupts it. ERR_BAD_CREDENTIALS: a server refuses. ERR_UNAVAILABLE:
+ * no server has decided. */
 int co_fn ldap_servers_check(ldap_servers *s, bytes name, bytes password, err_info *err);
 /* Tries the search on each server that has failed, so that its recovery shows without a login. It
  * counts as one check. */
@@ -29,5 +30,5 @@ void co_fn ldap_servers_probe(ldap_servers *s);
 bool ldap_servers_allow_concurrency(const ldap_servers *s);
 /* Ends the pauses after refusals of search_dn. */
 void ldap_servers_forget(ldap_servers *s);
-/* Appends the servers. Their strings are in the arena. */
+/* Appends the status of each server to `to`, with its strings in the arena. */
 void ldap_servers_list(const ldap_servers *s, arena *a, service_statuses *to);

@@ -25,7 +25,8 @@ static int co_fn check_token(void *arg, const request *rq, bytes token, bytes *r
     return issuer_check(s->issuer, rq, token, ret_identity);
 }
 
-/* Only a warning: libldap reads the file for each check, and stored passwords must keep working. */
+/* Warns if the truststore is unusable. It is not an error, because libldap reads the file for each
+ * check, and stored passwords must keep working. */
 static void check_truststore(env *e, const char *path)
 {
     static const char mark[] = "-----BEGIN CERTIFICATE-----";

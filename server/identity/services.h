@@ -22,18 +22,20 @@ static inline bool node_takes_common_names(const node *n)
            strcmp(c->certificate_validator, "CommonNameCertificateValidator") == 0;
 }
 
-/* Waits for no service. ERR_CONFIG: a module cannot be loaded. */
+/* Sets up the configured directory and token issuer, without waiting for either. ERR_CONFIG: a
+ * module cannot be loaded. */
 int identity_services_open(node *n, err_info *err);
-/* For auth_params; NULL if the node has no external logins. */
+/* Returns the callbacks for auth_params.external, or NULL if the node has no external logins. */
 const external_logins *identity_services_logins(const node *n);
 /* Logs a warning for each configured file that a node could not use. Needs no node. */
 void identity_services_check_files(env *e, const config *c);
 /* Lists each server of the directory, and the token keys. The result is in the arena. */
 service_statuses identity_services_list(const node *n, arena *a);
-/* Forgets the directory's verdicts, also those on search_dn. */
+/* Discards the directory's cached verdicts, including refusals of search_dn. */
 void identity_services_forget(node *n);
-/* Makes the logins that wait for a service fail, and all later ones that would. May be repeated. */
+/* Fails the logins that are waiting for a service, and all later ones that would wait. It may be
+ * called repeatedly. */
 void identity_services_interrupt(node *n);
-/* The same, and waits for the background work. */
+/* Calls identity_services_interrupt, and waits for the background work to end. */
 void co_fn identity_services_stop(node *n);
 void identity_services_free(struct identity_services *s); /* after the stop; NULL is fine */

@@ -15,7 +15,8 @@ static bool is_text(const json_t *value, const char *text)
     return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
 }
 
-/* Keys or addresses of keys in the header (jwk, jku, x5c, x5u) are never used. */
+/* Reads the algorithm and the key id of a token's header. Keys or addresses of keys in the header
+ * (jwk, jku, x5c, x5u) are never used. */
 static int read_header(const json_t *header, arena *a, token *t, err_info *err)
 {
     const json_t *algorithm = json_object_get(header, "alg");

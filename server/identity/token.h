@@ -19,6 +19,6 @@ typedef struct token {
     bytes signed_part, signature;
 } token;
 
-/* The result points into the text and the arena. ERR_BAD_CREDENTIALS, with a message that quotes no
- * part of the text. */
+/* Parses a token, and checks its claims against the rules. The result points into the text and the
+ * arena. Fails with ERR_BAD_CREDENTIALS, and a message that quotes no part of the text. */
 int token_read(bytes text, const token_rules *rules, arena *a, token *ret, err_info *err);

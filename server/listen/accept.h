@@ -8,7 +8,7 @@ void co_fn accept_native(void *arg, stream *s);
  * protocol apart. */
 void co_fn accept_any(void *arg, stream *s);
 
-/* The same for the ports on which a PROXY header comes first. */
+/* The on_accept callbacks of the ports on which a PROXY header comes first; arg: worker. */
 void co_fn accept_proxied_native(void *arg, stream *s);
 void co_fn accept_proxied_native_tls(void *arg, stream *s);
 void co_fn accept_proxied_any(void *arg, stream *s);

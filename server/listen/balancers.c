@@ -70,7 +70,7 @@ static bool is_trusted(const balancers *b, const char *ip)
 
 /* ---- the header ---- */
 
-static int co_fn skip(stream *s, size_t n, int64_t deadline)
+static int co_fn skip_bytes(stream *s, size_t n, int64_t deadline)
 {
     uint8_t unused[1024];
     int r = 0;
@@ -90,11 +90,12 @@ static int co_fn read_header(stream *s, int64_t deadline, proxy_header *ret, err
             return r;
         n = (size_t)need;
     }
-    return need < 0 ? need : skip(s, ret->length - n, deadline);
+    return need < 0 ? need : skip_bytes(s, ret->length - n, deadline);
 }
 
-/* A forwarded loopback address means the balancer's machine, so it must not pass for the node's.
- * Only a balancer on the node's machine can tell clients at 127.0.0.2 and beyond apart. */
+/* Whether the header's address can be used as the client's. A forwarded loopback address means the
+ * balancer's machine, so it must not pass for the node's. Only a balancer on the node's machine can
+ * tell clients at 127.0.0.2 and beyond apart. */
 static bool names_client(const proxy_header *h, const char *balancer)
 {
     static const char *const never[] = {"", "0.0.0.0", "::", "127.0.0.1", "::1"};

@@ -9,11 +9,13 @@
 typedef struct listeners listeners;
 listeners *listeners_new(void);
 listeners *listeners_free(listeners *l);
-/* Call it before a port opens. It has the errors of balancers_new. */
+/* Sets up the trusted load balancers. Call it before a port opens. Errors: those of
+ * balancers_new. */
 int listeners_configure(node *n, err_info *err);
 balancers *listeners_balancers(const node *n); /* NULL before listeners_configure */
 
-/* Each opens its port and those for the PROXY protocol. After an error, none of them is open. */
+/* Each opens its protocol's port and its ports for the PROXY protocol. After an error, none of
+ * these ports is open. */
 int co_fn node_listen_native(node *n, err_info *err);
 int co_fn node_listen_thrift(node *n, err_info *err);
 /* Whether any of these ports is open. */

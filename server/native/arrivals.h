@@ -16,10 +16,12 @@ typedef struct arrivals {
     struct arrival {
         uint64_t end;
         int64_t at_us;
-    } notes[ARRIVAL_NOTES]; /* a ring */
+    } notes[ARRIVAL_NOTES]; /* a ring buffer */
 } arrivals;
 
-/* Notes that the input up to `end` is there. Call it once now_us has reached next_note_us. */
+/* Records that the input up to position `end` has arrived. Call it once now_us has reached
+ * next_note_us. */
 void arrivals_note(arrivals *a, uint64_t end, int64_t now_us);
-/* The wait of the message that ends at `end`. Successive calls must have ascending positions. */
+/* Returns how long the message that ends at position `end` has waited. Successive calls must have
+ * ascending positions. */
 int64_t arrivals_wait_us(arrivals *a, uint64_t end, int64_t now_us);

@@ -7,7 +7,7 @@ typedef struct native_call {
     const native_header *h;
     request *rq;
     native_request q;
-    int64_t queued_us;           /* in the connection's input */
+    int64_t queued_us;           /* how long the request waited in the connection's input */
     request_work work;           /* of a QUERY, an EXECUTE or a BATCH */
     struct audit_request *audit; /* NULL: neither audited nor traced */
     bytes new_metadata_id; /* of an EXECUTE whose client has outdated result metadata; else null */
@@ -22,14 +22,14 @@ int co_fn native_send_large(native_call *r, size_t at, const native_rows *rows, 
 /* Waits until no large answer is being sent. Returns false if the connection broke in the middle of
  * one. */
 bool co_fn native_wait_for_large_answer(native_connection *c);
-/* Whether a rate may pause the connection's statements, or has done so. */
-static inline bool native_has_rates(const native_connection *c)
+/* Whether the node has a rate limit, or a rate limit has paused the connection before. */
+static inline bool native_has_rate_limit(const native_connection *c)
 {
     return (token_bucket_rate(&c->worker->node->request_rate) | c->base.resumed_us) != 0;
 }
-/* If so, or if the user has a service level, call this before a statement runs. It sets the
- * throttle of r->work. */
-void native_apply_rates(native_call *r) __attribute__((cold));
+/* Sets the throttle of r->work. Call it before a statement runs, if native_has_rate_limit is true
+ * or the user has a service level. */
+void native_apply_rate_limits(native_call *r) __attribute__((cold));
 void native_record_slow(native_call *r, int64_t began_us, int result) __attribute__((cold));
 /* Answers STARTUP with AUTHENTICATE. */
 void native_request_login(native_call *r);

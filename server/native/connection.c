@@ -116,16 +116,17 @@ static int native_check_header(native_connection *c, const native_header *h)
     return r;
 }
 
-/* Whether the client prefers an error to backpressure, and the message with those that are parked
- * would exceed a limit on data in flight. */
+/* Whether to answer a message with an overload error instead of parking it: the client prefers an
+ * error to backpressure, and the message and the parked ones together exceed a limit on data in
+ * flight. */
 static bool throws_instead_of_parking(native_connection *c, const native_header *h)
 {
     return c->throw_on_overload &&
            native_is_overload(c, h->length + c->parked_memory->held, &c->refused);
 }
 
-/* Starts or parks the whole message at the beginning of the input, or hands it off with those that
- * follow. If too many bytes are in flight, it only waits until they are fewer. */
+/* Starts or parks the complete message at the start of the input, or hands it off with the messages
+ * that follow. If too many bytes are in flight, it only waits until there are fewer. */
 static int co_fn take_message(native_connection *c, const native_header *h, bytes in)
 {
     if (native_parks_writes(c)) {
@@ -149,7 +150,7 @@ static int co_fn take_message(native_connection *c, const native_header *h, byte
     }
     bool overload = native_is_overload(c, h->length, &c->refused);
     if (overload && !c->throw_on_overload) {
-        native_wait_for_flight(c, h->length);
+        native_wait_for_capacity(c, h->length);
         return 0; /* the input may have moved meanwhile */
     }
     /* Before the request runs: STARTUP changes the form of the input. */
@@ -171,7 +172,7 @@ static int co_fn admit_large(native_connection *c, const native_header *h, task 
     if (native_is_overload(c, h->length, &c->refused)) {
         if (c->throw_on_overload)
             return (t->err = c->refused).code;
-        native_wait_for_flight(c, h->length);
+        native_wait_for_capacity(c, h->length);
     }
     if (c->throw_on_overload)
         rq.deadline = env_mono_us(rq.env);
@@ -190,7 +191,7 @@ static int co_fn take_large_message(native_connection *c, const native_header *h
         return native_receive(c, c->base.account, NULL, h->length);
     }
     while (native_parks_writes(c) && !native_can_park(c, h->length))
-        native_wait_for_an_end(c);
+        native_wait_for_request_end(c);
     if (native_parks_writes(c))
         return native_park_large(c, h, arrived_us);
     task *t = task_new(&c->base, c->peer);
@@ -198,7 +199,8 @@ static int co_fn take_large_message(native_connection *c, const native_header *h
     uint8_t *body = admit_large(c, h, t) == 0 ? arena_alloc(&t->arena, h->length) : NULL;
     if (!body)
         native_answer_error(c, h->stream, &t->err);
-    c->queued_us = client_clock_us(&c->base, e) - arrived_us; /* its transfer is no wait */
+    /* The time of the transfer that follows does not count as waiting. */
+    c->queued_us = client_clock_us(&c->base, e) - arrived_us;
     int r = native_receive(c, t->rq.account, body, h->length);
     c->worker->receiving--;
     t->message = bytes_of(body, h->length);
@@ -279,7 +281,7 @@ static void co_fn native_run(native_connection *c)
         if (need < 0 || c->base.closing)
             return;
         while (!can_take_message(c))
-            native_wait_for_an_end(c);
+            native_wait_for_request_end(c);
         if (stream_input(c->stream).n >= (size_t)need)
             continue;
         int r = client_wait(&c->base, (size_t)need, native_is_trusted(c));
@@ -309,7 +311,7 @@ void co_fn native_serve(worker *w, stream *s, client_port port)
     native_run(&c);
     list_remove(&c.listening);
     while (c.in_flight || c.parked.n)
-        native_wait_for_an_end(&c);
+        native_wait_for_request_end(&c);
     client_io_end(&c.base);
     native_parked_done(&c);
     buf_done(&c.deferred);

@@ -50,10 +50,11 @@ typedef struct native_connection {
     uint64_t last_waiting; /* the number of the last request that suspended without yielding */
     char peer[64];         /* "ip:port" */
     unsigned in_flight;
-    backlog parked;                /* parked_writes.c */
-    memory_account *parked_memory; /* it does not reduce the share of the running requests */
-    atomic_int large_answers;      /* unsent ones, with those of its proxies, which change it too */
-    request_load *of_ip;           /* bytes of requests of this client's address */
+    backlog parked; /* the writes that wait to start (parked_writes.c) */
+    /* The account of the parked writes, apart from the running requests' share. */
+    memory_account *parked_memory;
+    atomic_int large_answers; /* unsent ones, with those of its proxies, which change it too */
+    request_load *of_ip;      /* bytes of requests of this client's address */
     bool throw_on_overload, knows_rate_limit_error;
     err_info refused; /* why a frame was not taken */
     co_event settled; /* a request ended */
@@ -62,7 +63,7 @@ typedef struct native_connection {
     size_t ended_bytes;               /* of a proxy: the bodies of the requests to report */
     uint64_t request_ns;              /* how long a request runs until it first waits, on average */
     uint64_t stay_until;              /* no worker was idle: ask again at this number of requests */
-    /* For the clocks of requests. */
+    /* The following members measure how long requests wait before they start. */
     uint64_t consumed; /* bytes of the stream */
     int64_t queued_us; /* how long the request that starts next has waited in the input */
     arrivals arrivals; /* by client_clock_us */
@@ -86,8 +87,8 @@ static inline buf *native_output(native_connection *c)
 }
 /* Appends an ERROR. */
 void native_answer_error(native_connection *c, int16_t stream, const err_info *e);
-/* Whether the client can no longer get an answer. If its input has ended, this sends it output that
- * changes no message, so that a later call can tell. */
+/* Returns whether the client can no longer get an answer. If the client's input has ended, this
+ * sends harmless bytes, so that a later call can detect a broken connection. */
 bool native_probe_client(native_connection *c);
 int native_refuse_before_login(const native_connection *c, size_t length, err_info *e);
 /* Ends the response that begins at `at`, in the form that was agreed. */
@@ -102,16 +103,16 @@ static inline bool native_is_statement(unsigned opcode)
 /* ---- requests in flight (in_flight.c) ---- */
 /* Whether a request of so many bytes would exceed a limit on data in flight. */
 bool native_is_overload(const native_connection *c, size_t size, err_info *e);
-/* Waits until it does not. */
-void co_fn native_wait_for_flight(native_connection *c, size_t size);
-/* Waits for `settled`, but at most until the next note of arrivals is due. */
-void co_fn native_wait_for_an_end(native_connection *c);
+/* Waits until a request of `size` bytes exceeds no limit on data in flight. */
+void co_fn native_wait_for_capacity(native_connection *c, size_t size);
+/* Waits until a request of the connection ends (`settled`), but at most for ARRIVALS_PERIOD_US. */
+void co_fn native_wait_for_request_end(native_connection *c);
 /* Whether several requests with so many bytes together stay within those limits. */
 bool native_fits_in_flight(const native_connection *c, uint32_t bytes);
 /* Whether another request may start. If not, one is in flight, and `settled` tells its end. */
 bool native_has_room(const native_connection *c);
-/* Whether so many writes wait for storage, memory or their window that the connection may start no
- * further one, or a statement pauses for a rate. If so, a request is in flight. */
+/* Whether the connection must not start another write: too many writes wait for storage, memory or
+ * their window, or a rate limit has paused a statement. If true, a request is in flight. */
 bool native_delays_writes(const native_connection *c);
 /* Both count n requests, whose bodies have `bytes` together. The second sends their answers. */
 void native_begin_requests(native_connection *c, unsigned n, size_t bytes);
@@ -137,18 +138,19 @@ static inline void co_fn native_pace(native_connection *c, uint64_t started)
 bool native_has_few_requests(native_connection *c);
 
 /* ---- delayed writes (parked_writes.c) ---- */
-/* Call them at the start and the end of a connection. */
+/* Initialize and release the connection's backlog of parked writes. */
 void native_parked_init(native_connection *c);
 void native_parked_done(native_connection *c);
+/* Whether new writes must be parked: writes are delayed, or earlier ones are still parked. */
 static inline bool native_parks_writes(const native_connection *c)
 {
     return c->parked.n || native_delays_writes(c);
 }
-/* Whether there is space to park a body of this length. If not, `settled` tells when to ask again.
- */
+/* Whether there is space to park a body of this length. If not, ask again after `settled` is
+ * signaled. */
 bool native_can_park(const native_connection *c, size_t length);
-/* Parks and consumes the whole message at the beginning of the input, unless it is no write. During
- * a rate's pause, it parks reads too. */
+/* Parks and consumes the complete message at the start of the input if it may be a write, and
+ * returns whether it did. While a rate limit pauses the connection, it parks reads too. */
 bool native_park(native_connection *c, const native_header *h, bytes in);
 /* Receives and parks a large message whose header was consumed. Fails like native_receive. */
 int co_fn native_park_large(native_connection *c, const native_header *h, int64_t arrived_us);
@@ -162,7 +164,8 @@ bool native_look_ahead(const worker *w, bytes messages);
 /* Messages, of which the last may not be all there. */
 bytes native_input(const native_connection *c);
 void native_consume(native_connection *c, size_t n);
-/* Call it whenever the reader has been suspended. */
+/* Records how much input has arrived, if a note is due. Call it whenever the reader has been
+ * suspended. */
 static inline void native_note_input(native_connection *c)
 {
     const int64_t now_us = client_clock_us(&c->base, c->worker->env);
@@ -177,7 +180,7 @@ static inline int64_t native_queued_us(native_connection *c)
                                   client_clock_us(&c->base, c->worker->env))
                : 0;
 }
-/* When that message arrived, by the client's clock. */
+/* Returns when the message that was consumed last arrived, by client_clock_us. */
 static inline int64_t native_arrived_us(native_connection *c)
 {
     const int64_t queued_us = native_queued_us(c);
@@ -187,8 +190,8 @@ static inline int64_t native_arrived_us(native_connection *c)
 /* The first message needs so many bytes. 0: there is more of it now. Else how many bytes of the
  * stream must have come for that, or an error that was answered. */
 int64_t native_unwrap(native_connection *c, size_t need);
-/* Takes the next n bytes of a large message as they come; `to` NULL discards them. They are charged
- * to `a`. An error ends the connection. */
+/* Receives the next n bytes of a large message into `to`, or discards them if `to` is NULL. They
+ * are charged to the account `a`. An error ends the connection. */
 int co_fn native_receive(native_connection *c, memory_account *a, uint8_t *to, size_t n);
 
 /* ---- events (events.c) ---- */

@@ -20,7 +20,7 @@ typedef struct handoff {
     size_t produced;  /* bytes of answers that were reported since the client was seen to read */
     int64_t reported_us;
     bool awaits_reader; /* no request starts until the client has read its answers */
-    int64_t arrived_us; /* of its last message, by the client's clock */
+    int64_t arrived_us; /* when the last message arrived, by client_clock_us */
 } handoff;
 
 /* Requests that have ended on a proxy. */
@@ -30,7 +30,7 @@ typedef struct report {
     unsigned requests;
     size_t request_bytes;
     uint64_t request_ns;
-    int64_t resumed_us; /* of the proxy */
+    int64_t resumed_us; /* when a rate limit last let the proxy continue */
 } report;
 
 /* ---- calls to the origin ---- */

@@ -41,9 +41,10 @@ bool native_is_overload(const native_connection *c, size_t size, err_info *e)
     return true;
 }
 
-/* If the running reads are excused meanwhile (request_excuse_wait), so are those behind them.
- * The probe lets the waiting writes of a client that has left be dropped. */
-void co_fn native_wait_for_an_end(native_connection *c)
+/* If the running reads' wait does not count against their timeouts (request_excuse_wait), neither
+ * does the wait of the requests behind them. The probe detects a client that has left, so that its
+ * waiting writes can be dropped. */
+void co_fn native_wait_for_request_end(native_connection *c)
 {
     env *e = c->worker->env;
     const memory_account *a = c->base.account;
@@ -73,7 +74,7 @@ static bool retry_flight(memory_waiter *w)
     return true;
 }
 
-void co_fn native_wait_for_flight(native_connection *c, size_t size)
+void co_fn native_wait_for_capacity(native_connection *c, size_t size)
 {
     env *e = c->worker->env;
     request_load *total = admission_total_load(c->worker->node->admission);
@@ -81,7 +82,7 @@ void co_fn native_wait_for_flight(native_connection *c, size_t size)
     total->waiting++;
     memory_line_join(e, c->base.account->budget, &x.waiter);
     while (native_is_overload(c, size, &c->refused))
-        native_wait_for_an_end(c);
+        native_wait_for_request_end(c);
     memory_line_leave(e, &x.waiter);
     total->waiting--;
 }
@@ -96,9 +97,9 @@ bool native_fits_in_flight(const native_connection *c, uint32_t bytes)
            request_load_bytes(c->of_ip, w->env, most_of_ip) <= most_of_ip;
 }
 
-/* A write that waits for a commit log segment, as a worker's first one does, keeps its place before
- * the requests behind it. If the disk is slow they pass it, though later if the configuration asks
- * for their order. */
+/* Whether further requests must wait because a write waits for a commit log segment, as a worker's
+ * first write does. That keeps the write ahead of the requests behind it. If the disk is slow they
+ * pass it, though later if the configuration asks for their order. */
 static bool awaits_segment(const native_connection *c)
 {
     const worker *w = c->worker;
@@ -107,8 +108,8 @@ static bool awaits_segment(const native_connection *c)
            us < (w->node->config->request_handoff ? SEGMENT_WAIT_US : ORDERED_SEGMENT_WAIT_US);
 }
 
-/* Further requests would only hold memory while a large answer is unsent, or the worker runs as
- * many requests as its memory allows. They wait in the socket then. */
+/* No request starts while a large answer is unsent, or while the worker runs as many requests as
+ * its memory allows. Further requests would only hold memory, so they wait in the socket. */
 bool native_has_room(const native_connection *c)
 {
     const worker *w = c->worker;
@@ -120,8 +121,9 @@ bool native_has_room(const native_connection *c)
     return c->in_flight < REQUESTS_IN_FLIGHT_MAX && !awaits_segment(c);
 }
 
-/* Writes that wait for their window leave a quarter of the room to reads. They also leave most of
- * the memory to parked writes, which need much less of it. */
+/* Whether no more of the connection's writes may wait for their window. Waiting writes leave a
+ * quarter of the request slots to reads. They also leave most of the memory to parked writes, which
+ * need much less of it. */
 static bool has_queued_enough(const native_connection *c)
 {
     const memory_account *a = c->base.account;
@@ -131,7 +133,7 @@ static bool has_queued_enough(const native_connection *c)
 }
 
 /* Delayed writes do not stop a connection with few requests. Writes that wait for memory keep what
- * they have, so further ones would leave them only the budget's reserve, one at a time. */
+ * they have, so starting more would leave them only the budget's reserve, one at a time. */
 bool native_delays_writes(const native_connection *c)
 {
     if (__builtin_expect(c->base.paused, 0))

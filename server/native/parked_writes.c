@@ -9,7 +9,7 @@
 #include "server/native/connection.h"
 
 enum {
-    STREAMS = 1 << 15,   /* of the protocol */
+    STREAMS = 1 << 15,   /* the number of stream ids in the protocol */
     OWN_BYTES = 1 << 20, /* what a connection may park, however much the others have */
     INSPECTED_MAX_BYTES = 8 << 10,
 };
@@ -24,7 +24,8 @@ static bool begins_with_select(bytes query_body)
            bytes_eq_str_nocase(bytes_of(text.p, strlen("select")), "select");
 }
 
-/* A statement that the worker has not run lately is not the one that fills the memtables. */
+/* Whether an EXECUTE is of a write that this worker has run recently. Any other statement is not
+ * what fills the memtables. */
 static bool is_recent_write(const worker *w, const native_header *h, bytes body)
 {
     bytes id, values;
@@ -35,7 +36,8 @@ static bool is_recent_write(const worker *w, const native_header *h, bytes body)
     return info && !info->is_select && bytes_eq(id, bytes_of(info->id, sizeof info->id));
 }
 
-/* A wrong guess only changes the order in which requests start. */
+/* Guesses whether a message is a write. A wrong guess only changes the order in which requests
+ * start. */
 static bool may_be_write(const worker *w, const native_header *h, bytes body)
 {
     switch (h->opcode) {
@@ -48,7 +50,8 @@ static bool may_be_write(const worker *w, const native_header *h, bytes body)
     }
 }
 
-/* A body that expands beyond INSPECTED_MAX_BYTES counts as a write. */
+/* Like may_be_write, for a compressed body. A body that expands beyond INSPECTED_MAX_BYTES counts
+ * as a write. */
 static bool may_be_compressed_write(const native_connection *c, native_header h, bytes body)
 {
     err_info err;
@@ -76,7 +79,8 @@ static bool can_start(const backlog *b, const backlog_entry *first)
                              native_fits_in_flight(c, header_of(first).length));
 }
 
-/* The connection's reader may have set queued_us for its own next request. */
+/* Starts the first parked request. It preserves queued_us, which the connection's reader may have
+ * set for its own next request. */
 static void start(backlog *b, const backlog_entry *first)
 {
     native_connection *c = container_of(b, native_connection, parked);
@@ -108,8 +112,8 @@ static backlog_entry *entry_new(native_connection *c, const native_header *h, in
     return e;
 }
 
-/* Long backlogs leave three eighths of the shared memory to the requests that run. A rate may
- * last for good, so the statements that it delays get much less. */
+/* Long backlogs leave three eighths of the shared memory to the running requests. A rate limit may
+ * last indefinitely, so the statements that it delays get much less memory. */
 bool native_can_park(const native_connection *c, size_t length)
 {
     const memory_account *a = c->parked_memory;
@@ -136,7 +140,8 @@ bool native_park(native_connection *c, const native_header *h, bytes in)
     return true;
 }
 
-/* After an error the connection ends, and its account with it. */
+/* After an error the entry's charge is not released, because the connection ends, and its account
+ * with it. */
 int co_fn native_park_large(native_connection *c, const native_header *h, int64_t arrived_us)
 {
     backlog_entry *e = entry_new(c, h, arrived_us);

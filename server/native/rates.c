@@ -3,8 +3,8 @@
 #include "server/clients/levels.h"
 #include "server/native/call.h"
 
-/* Takes the statement's tokens, and applies its service level. The signal lets the connection's
- * next statement start. */
+/* Waits for the statement's rate limits, and applies its service level. It then signals `settled`,
+ * which lets the connection's next statement start. */
 static int co_fn throttle_statement(request *rq, const char **ret_warning)
 {
     native_connection *c = rq->work->limit.connection;
@@ -19,7 +19,7 @@ static int co_fn throttle_statement(request *rq, const char **ret_warning)
     return r;
 }
 
-void native_apply_rates(native_call *r)
+void native_apply_rate_limits(native_call *r)
 {
     throttle_excuse_wait(&r->c->base, &r->work.limit);
     r->work.limit.throttle = throttle_statement;

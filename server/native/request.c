@@ -260,7 +260,8 @@ static void probe_client(native_connection *c, void *ret_has_left)
     *(bool *)ret_has_left = native_probe_client(c);
 }
 
-/* A proxy remembers the answer too, for the errors of its requests. */
+/* Whether the client has left. A proxy stores the result too, so that the errors of its requests
+ * are not counted. */
 static bool co_fn has_left(void *arg)
 {
     native_connection *c = arg;
@@ -276,8 +277,8 @@ static inline int64_t begin_statement(native_call *r)
 {
     r->work = (request_work){.limit = {has_left, r->c, r->queued_us}};
     r->rq->work = &r->work;
-    if (__builtin_expect(native_has_rates(r->c) || (r->rq->user && user_level(r->rq)), 0))
-        native_apply_rates(r);
+    if (__builtin_expect(native_has_rate_limit(r->c) || (r->rq->user && user_level(r->rq)), 0))
+        native_apply_rate_limits(r);
     return env_mono_us(r->rq->env);
 }
 
@@ -530,7 +531,8 @@ static void note_unprepared(native_connection *c, void *arg)
     unprepared_ids_add(&c->unprepared, bytes_of(err->statement_id, err->statement_id_bytes));
 }
 
-/* Appends the request's error as its answer. It counts only if a client is there to get it. */
+/* Appends the request's error as its answer. The error is counted only if the client is still there
+ * to get it. */
 __attribute__((cold)) static void co_fn answer_error(native_call *r)
 {
     err_info *err = r->rq->err;

@@ -25,7 +25,7 @@ int64_t statement_stats_record(statement_stats *s, const request *rq, int64_t be
 typedef struct statement_counts {
     uint64_t calls, errors, ns;
     uint64_t rows_returned, rows_scanned, tombstones, sstables;
-    uint64_t delayed; /* calls that have waited for admission or memory for STATEMENT_DELAY_MS */
+    uint64_t delayed; /* calls that waited at least STATEMENT_DELAY_MS for admission or memory */
 } statement_counts;
 
 typedef struct statement_figures {

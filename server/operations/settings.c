@@ -40,7 +40,7 @@ struct settings {
     setting_origin origins[SETTINGS_N];
     config auth; /* a shallow copy, with the current settings of the auth caches */
     bool limits_rate;
-    int64_t requests_per_second; /* it is remembered while the limit is off */
+    int64_t requests_per_second; /* remembered while rate limiting is off */
 };
 
 settings *settings_new(const config *c)
@@ -96,7 +96,7 @@ static stream_limit stream_limit_of(setting s)
     return s == SETTING_STREAM_RATE ? STREAM_LIMIT_ALL : STREAM_LIMIT_OTHER_DCS;
 }
 
-/* The requests that one of the denylist's three switches concerns. */
+/* Returns the kind of request that one of the denylist's three switches controls. */
 static denied_kind denied_kind_of(setting s)
 {
     return s == SETTING_DENYLIST_READS    ? DENIED_READ

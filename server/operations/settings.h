@@ -81,7 +81,7 @@ double setting_initial(struct node *n, setting s);
 /* Parses a value that is written as in cassandra.yaml. Fails with ERR_INVALID. */
 int setting_parse(setting s, const char *text, double *ret, err_info *err);
 void setting_apply(struct node *n, setting s, double value);
-/* Returns the setting to what the configuration says. */
+/* Resets the setting to its value in the configuration. */
 void setting_reset(struct node *n, setting s);
 /* Calls setting_apply, and logs the change. */
 void setting_set(struct node *n, setting s, double value);

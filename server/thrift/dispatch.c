@@ -116,7 +116,8 @@ typedef struct call_work {
     thrift_session *session;
 } call_work;
 
-/* The protocol has no warnings, and no option by which a client could refuse a pause. */
+/* Waits for the rate limit of the user's service level, and applies the level. Thrift has no
+ * warnings, and no option by which a client could refuse a pause. */
 static int co_fn enter_level(request *rq, const char **ret_warning)
 {
     connection *c = &container_of(rq->work, call_work, work)->session->base;
@@ -126,7 +127,8 @@ static int co_fn enter_level(request *rq, const char **ret_warning)
     return r;
 }
 
-/* For a call that reads or writes rows of the session's keyspace. */
+/* Applies the service level and the timeout to a call that reads or writes rows of the session's
+ * keyspace. */
 static int co_fn limit_rows(thrift_context *x, limited_request kind)
 {
     const int r = x->rq.work->limit.throttle ? cql_admit(&x->rq, x->keyspace, NULL) : 0;

@@ -21,7 +21,8 @@ static bool needs_certificate(const config *c)
             c->client_require_client_auth == CLIENT_AUTH_REQUIRED);
 }
 
-/* A password goes before a certificate, so only a login without that header has used one. */
+/* Whether the request has logged in with a certificate. A password takes precedence, so that needs
+ * a request without an Authorization header. */
 static bool has_used_certificate(const admin_request *q)
 {
     return q->rq.user && q->rq.identity && !http_header(&q->http, "Authorization");

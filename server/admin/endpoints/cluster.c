@@ -91,8 +91,8 @@ static json_t *states_of(const member *m, json_t *versions)
     return states;
 }
 
-/* The states about a node's ports, each with its value and version. They stay out of `states`, all
- * of which nodetool prints. */
+/* Returns the gossip states about a node's ports, each with its value and version. They are kept
+ * out of `states`, because nodetool prints all of those. */
 static json_t *port_states_of(const member *m)
 {
     static const application_state shown[] = {STATE_RPC_READY, STATE_STORAGE_PORT,

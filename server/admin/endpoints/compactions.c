@@ -41,7 +41,7 @@ static void put_view_build(node *n, json_t *active)
                                         "total_bytes", (json_int_t)p.total));
 }
 
-/* NULL: all indexes are built. */
+/* Describes an index that this node has yet to build, or returns NULL if all are built. */
 static json_t *unbuilt_index_json(admin_request *q, const schema *s)
 {
     build_backlog b;
@@ -66,7 +66,7 @@ static json_t *pending_json(node *n, const schema *s)
     return list;
 }
 
-/* The compactions since the start. */
+/* Returns the compaction totals since startup. */
 static json_t *totals_json(node *n)
 {
     compaction_totals x;

@@ -6,16 +6,16 @@
 #include "server/admin/endpoints/handlers.h"
 #include "server/core/key_text.h"
 
-/* The node's own request, so that neither a role nor a timeout of the caller applies. */
+/* Makes an internal request, to which neither the caller's role nor its timeout applies. */
 #define OWN_REQUEST(q) REQUEST((q)->node->home, &(q)->arena, &(q)->err)
 
-/* Any text as a JSON string. A client may have written the names. */
+/* Converts any text to a valid JSON string. The names in the table may come from a client. */
 static json_t *text_json(admin_request *q, const char *text)
 {
     return json_string(unicode_valid_copy(&q->arena, bytes_str(text)));
 }
 
-/* Whether the bytes are a key of the table. Those of a client may be anything. */
+/* Whether the bytes are a valid partition key of the table. A client may have stored any bytes. */
 static bool is_key_of(const table *t, bytes key, arena *a)
 {
     bytes *parts = arena_array(a, bytes, t->n_partition);
@@ -25,7 +25,7 @@ static bool is_key_of(const table *t, bytes key, arena *a)
     return is_valid;
 }
 
-/* One entry of the answer. */
+/* Describes one denylisted key for the response. */
 static json_t *key_json(admin_request *q, const denied_key *k)
 {
     const table *t = schema_table(request_schema(q), k->keyspace, k->table);

@@ -32,7 +32,8 @@ static bool accepts(const admin_request *q, const char *type)
     return accept && strstr(accept, type);
 }
 
-/* A browser gets a page that loads the Markdown and displays it. */
+/* Serves a page of the manual as Markdown. A browser gets an HTML page that loads the Markdown and
+ * displays it. */
 static int serve_manual(admin_request *q, const char *path)
 {
     return serve(q, accepts(q, "text/html") && find_file(path) ? "/web/manual.html" : path);

@@ -2,7 +2,8 @@
 #include "server/admin/endpoints/handlers.h"
 #include "server/inspect/metrics/figures.h"
 
-/* A node that owes ranges passes, because it coordinates their reads with the other replicas. */
+/* A node that has yet to fetch ranges counts as healthy, because it sends their reads to the other
+ * replicas. */
 int co_fn admin_health(admin_request *q)
 {
     const char *why = node_why_not_serving(q->node);

@@ -267,14 +267,14 @@ static const char *const class_labels[MESSAGE_CLASSES] = {[MESSAGE_LARGE] = "cla
                                                           [MESSAGE_SMALL] = "class=\"small\"",
                                                           [MESSAGE_GOSSIP] = "class=\"gossip\""};
 
-/* The column Pending of nodetool netstats. */
+/* Exposes what nodetool netstats shows in the column Pending. */
 static void put_ilion_internode_pending_messages(scrape *s)
 {
     for (message_class c = 0; c < MESSAGE_CLASSES; c++)
         expose_value(&s->x, class_labels[c], (double)s->figures.messages.requests[c].waiting);
 }
 
-/* The column Dropped of nodetool netstats. */
+/* Exposes what nodetool netstats shows in the column Dropped. */
 static void put_ilion_internode_dropped_by_class_total(scrape *s)
 {
     const messaging_stats *m = &s->figures.messages;

@@ -134,13 +134,15 @@ int co_fn admin_forget_setting(admin_request *q)
 
 /* ---- single settings, as nodetool names them ---- */
 
-/* Cassandra's name for request_timeout, which Ilion accepts but does not use. */
+/* Whether the type is "misc", Cassandra's name for request_timeout, which Ilion accepts but does
+ * not use. */
 static bool is_misc(const char *type)
 {
     return type && strcasecmp(type, "misc") == 0;
 }
 
-/* A key without effect is only shown, so this takes it from the listing of all keys. */
+/* Returns request_timeout. The key has no effect, so its value exists only in the listing of all
+ * keys. */
 static json_int_t misc_timeout_ms(admin_request *q)
 {
     config_setting s;

@@ -36,7 +36,7 @@ static json_t *statement_json(arena *a, const statement_figures *f)
                      uuid_eq(f->trace, (uuid){0}) ? NULL : uuid_format(f->trace, trace));
 }
 
-/* What each service level has used. The requests without one have no name. */
+/* Lists the usage of each service level. The entry for requests without a level has no name. */
 static json_t *co_fn levels_json(admin_request *q)
 {
     share_usage all[1 + SHARE_LEVELS_MAX];

@@ -123,7 +123,8 @@ static int co_fn heal_before_scrub(admin_request *q, const table *t, storage_scr
                    t->keyspace, t->name, why.text);
 }
 
-/* Healing has already replaced the corrupt rows that have another replica. */
+/* Records a loss of rows if a scrub has dropped any. Healing has already replaced the corrupt rows
+ * that have another replica. */
 static void co_fn record_scrubbed(coordinator *c, const table *t, const storage_scrubbed *x)
 {
     if (!x->put_aside && !x->holes && !x->malformed)
@@ -169,7 +170,8 @@ int co_fn admin_accept_losses(admin_request *q)
 
 /* ---- cleanup, garbagecollect, upgradesstables ---- */
 
-/* Such a cleanup is most likely a mistake in the middle of the renaming of a data center. */
+/* Whether a cleanup would delete all rows of a table whose keyspace has no replica. That is most
+ * likely a mistake during the renaming of a data center. */
 static bool loses_all_rows(admin_request *q, const table *t)
 {
     storage_table_stats stats;

@@ -14,7 +14,8 @@ typedef struct trend_point {
     uint64_t reads, writes, read_us, write_us, sstables_read, tombstones_read;
     uint32_t max_tombstones; /* of one read, rounded up to a histogram's bucket */
     uint32_t slow_queries;
-    uint64_t rows_read, max_rows; /* live rows of each read, rounded up likewise */
+    /* The sum and the maximum of each read's live rows, rounded up to a bucket. */
+    uint64_t rows_read, max_rows;
 } trend_point;
 
 /* Ends the step in which time_s lies. `all` is keyed by table id. */

@@ -9,7 +9,7 @@
 #include "storage/snapshot/snapshot.h"
 #include "storage/storage.h"
 
-/* A number for each level. */
+/* Returns an array with one number for each level of leveled compaction. */
 static json_t *levels_json(const uint64_t *numbers)
 {
     json_t *levels = json_array();
@@ -18,7 +18,7 @@ static json_t *levels_json(const uint64_t *numbers)
     return levels;
 }
 
-/* The fields that only the tables of one compaction strategy have. */
+/* Adds the fields that are specific to the table's compaction strategy. */
 static void put_strategy(json_t *o, const table *t, const storage_table_stats *x,
                          const file_sums *files)
 {

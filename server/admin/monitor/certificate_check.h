@@ -5,5 +5,6 @@
 #pragma once
 #include "server/admin/request/request.h"
 
-/* Appends a SYMPTOM_CERTIFICATE for each of those that expire first. */
+/* Appends a SYMPTOM_CERTIFICATE for each of the first few certificates that expire within the
+ * threshold, earliest first. */
 void certificates_check(admin_request *q, buf *out);

@@ -100,7 +100,8 @@ static uint64_t trend_start(const disk_watch *w, int64_t slack)
     return i;
 }
 
-/* The index of the newest sample from before this time, or else of the sample numbered `first`. */
+/* Returns the index of the newest sample taken by at_us. If there is none, returns the index of the
+ * sample numbered `first`. */
 static size_t sample_before(const disk_watch *w, uint64_t first, int64_t at_us)
 {
     uint64_t i = w->n - 1;
@@ -109,8 +110,9 @@ static size_t sample_before(const disk_watch *w, uint64_t first, int64_t at_us)
     return i % DISK_TREND_SAMPLES;
 }
 
-/* The last seconds count if they have taken a hundredth of what is left. Otherwise flushes would
- * hide the trend, and all its samples count. Returns 0 if the node is idle or gains space. */
+/* Estimates the seconds until the disk is full. It uses the rate of the last few seconds if they
+ * have taken a hundredth of the space left. Otherwise flushes would hide the trend, so it uses all
+ * samples of the trend. Returns 0 if the node is idle or gains space. */
 static uint64_t seconds_until_full(const disk_watch *w, node *n)
 {
     const int64_t now_us = env_mono_us(n->home), slack = slack_now(n);
@@ -233,7 +235,8 @@ bool disk_space_is_soon_full(const json_t *space)
     return value_of(space, FULL_IN) && value_of(space, FULL_IN) < SOON_S;
 }
 
-/* Names only the remedies that free a hundredth of the live data, and at least LEAST_FREED. */
+/* Appends advice on freeing space. It names only the remedies that free more than a hundredth of
+ * the live data, and more than LEAST_FREED. */
 static void put_remedies(buf *text, const json_t *space, arena *a)
 {
     const uint64_t least = MAX(value_of(space, LIVE) / 100, LEAST_FREED);
@@ -256,8 +259,8 @@ static void put_remedies(buf *text, const json_t *space, arena *a)
 
 enum { HOLDER_REMOVABLE = 1, HOLDER_OTHER = 2, HOLDER_LIVE = 4 };
 
-/* A holder counts from a tenth of the used space. Live data is the hardest to free, so it counts
- * only if nothing holds more. */
+/* A kind of data counts if it takes more than a tenth of the used space. Live data is the hardest
+ * to free, so it counts only if no other kind takes more. */
 unsigned disk_space_holders(const json_t *space)
 {
     const uint64_t live = value_of(space, LIVE), other = value_of(space, OTHER);

@@ -27,6 +27,8 @@ bool disk_space_is_full(const json_t *space);
 bool disk_space_is_soon_full(const json_t *space);
 /* Returns the text for the verdict, or NULL if `space` is NULL. */
 const char *disk_space_describe(const json_t *space, const char *address, arena *a);
-/* What takes enough of the disk to be worth advice, as bits. Those of several disks can be ORed. */
+/* Returns a bit mask of the kinds of data that take enough of the disk to be worth advice. The
+ * masks of several disks can be ORed. */
 unsigned disk_space_holders(const json_t *space);
+/* Returns the advice for a mask from disk_space_holders. */
 const char *disk_space_advise(unsigned holders, arena *a);

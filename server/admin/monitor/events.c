@@ -243,7 +243,8 @@ static void compare_jobs(const look *x, json_t *facts)
 {
     const job *j;
     for (size_t i = 0; (j = backups_job_at(x->node->backups, i)); i++) {
-        if (j->order.is_dry_run) /* it changes nothing, and its request has an event */
+        /* A dry run changes nothing, and its request already has an event. */
+        if (j->order.is_dry_run)
             continue;
         look began = dated(x, j->op.lease.started_ms);
         if (is_news(x, facts, "began", j->number))
@@ -261,7 +262,8 @@ static void compare_jobs(const look *x, json_t *facts)
                 repairs[i]->state == REPAIR_DONE ? "completed" : "failed");
 }
 
-/* The event has the time at which the statement began, which is the same on all nodes. */
+/* Adds an event for each new truncation. The event has the time at which the statement began, which
+ * is the same on all nodes. */
 static void compare_truncations(const look *x, const schema *s, json_t *facts)
 {
     coordinator *c = x->node->coordinator;

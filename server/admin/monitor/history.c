@@ -60,8 +60,8 @@ history_window history_window_of(int64_t last_s, int64_t span_s, unsigned max_po
     return (history_window){(last_s / step_s + 1 - points) * step_s, step_s, (unsigned)points};
 }
 
-/* Whether the tier that a window is read from is the best source for its beginning: it has not
- * overwritten that time, or no tier reaches further back. */
+/* Whether a window's tier is the best source for the window's start: the tier has not overwritten
+ * that time, or no tier reaches further back. */
 static bool tier_reaches(const history_window *w, int64_t now_s)
 {
     unsigned i = tier_of(w->step_s);

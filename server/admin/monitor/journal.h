@@ -45,7 +45,7 @@ void journal_select(const json_t *page, const json_t *open, int64_t from_ms, int
 /* Adds an array of one node's entries to the object `merged`. What several nodes have seen at about
  * the same time becomes one entry. Malformed entries are skipped. */
 void journal_merge(json_t *merged, const json_t *entries, const char *observer);
-/* Adds the observer to the text of each merged entry about unreachable nodes that only one node
+/* Adds the observing node's name to each merged entry about unreachable nodes that only one node
  * has recorded. A node that is cut off sees all others as down. */
 void journal_name_lone_observers(json_t *entries);
 /* The newest `max` findings and `max` events of `found` or of `merged`, the oldest first, as an

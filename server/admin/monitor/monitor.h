@@ -97,7 +97,7 @@ typedef struct readiness {
     bool restarts, leads; /* it is about to restart; it leads a rolling restart */
     const char *obstacle; /* what prevents a restart of any node; NULL if nothing does */
 } readiness;
-/* Whether the node owes ranges, and has a peer to fetch them from. */
+/* Whether the node lacks ranges that it must fetch, and has a peer to fetch them from. */
 bool readiness_is_fetching(const node *n);
 int co_fn readiness_handle(admin_request *q);
 /* Asks any node, this one included; the text is in q's arena. ERR_NOT_SUPPORTED: it runs an earlier

@@ -116,7 +116,7 @@ static void check_requests(outcome_watch *w, const node *n, const statement_list
     symptom_encode(&s, out);
 }
 
-/* Reports the pauses for the node's rate, while that is in force. */
+/* Reports the requests that the node's rate limit has paused, while the limit is on. */
 static void check_rate(outcome_watch *w, const node *n, buf *out)
 {
     const symptom s = {SYMPTOM_RATE, .rate = {count_window(w, n).paused,
@@ -125,7 +125,8 @@ static void check_rate(outcome_watch *w, const node *n, buf *out)
         symptom_encode(&s, out);
 }
 
-/* Only large reads wait, so the statement that waits most often is also the source of the load. */
+/* Reports an overload if many requests were delayed. Only large reads wait, so the statement that
+ * waits most often is also the source of the load. */
 static void check_overload(const statement_list *recent, buf *out)
 {
     const statement_figures *most = NULL;
@@ -231,8 +232,8 @@ static void check_losses(admin_request *q, buf *out)
 
 /* ---- snapshots of leftovers ---- */
 
-/* Appends one symptom for each user keyspace that has snapshots cleanup-... Those of system
- * keyspaces are too small to matter. */
+/* Appends one symptom for each user keyspace that has snapshots whose tag begins with "cleanup-".
+ * The snapshots of system keyspaces are too small to matter. */
 static void co_fn list_snapshots(admin_request *q, buf *out)
 {
     snapshot_info *all;
@@ -257,8 +258,9 @@ static void co_fn list_snapshots(admin_request *q, buf *out)
         symptom_encode(slot->value, out);
 }
 
-/* A listing reads directories, so it is repeated only after a snapshot was taken or cleared. One
- * that has found any also expires, because an operator may move them away. */
+/* Appends the symptoms of cleanup snapshots from a cached listing. A listing reads directories, so
+ * it is repeated only after a snapshot was taken or cleared. A listing that has found snapshots
+ * also expires, because an operator may move them away. */
 static void co_fn check_snapshots(outcome_watch *w, admin_request *q, buf *out)
 {
     const uint64_t changes = snapshot_count_changes(q->node->storage);
@@ -292,7 +294,8 @@ static bool collect_lease(const lease *l, void *list)
     return false;
 }
 
-/* A change that has not begun has a lease only if its node has said what it waits for. */
+/* Adds a stand-in lease for a ring change that is announced but has not begun, unless the list has
+ * one. Such a change has a real lease only if its node has reported what it waits for. */
 static void add_announced_change(const node *n, lease_list *to)
 {
     const ring *r = n->ring;
@@ -312,9 +315,10 @@ static void add_announced_change(const node *n, lease_list *to)
     }
 }
 
-/* Changes whenever the operation advances on this node. An operation that waits for another one
- * counts as advancing, because the other one is judged. A ring change that is cancelled and begins
- * again has not advanced, although its epoch and its status change. */
+/* Returns a value that changes whenever the operation advances on this node. An operation that
+ * waits for another one counts as advancing, because the other one is checked for a stall. A ring
+ * change that is cancelled and begins again has not advanced, although its epoch and its status
+ * change. */
 static uint64_t state_of(admin_request *q, const lease *l)
 {
     node *n = q->node;
@@ -422,8 +426,9 @@ static void check_batches(const node *n, buf *out)
         symptom_encode(&(symptom){SYMPTOM_BATCHES, .batches = {(uint64_t)age_s, b.n}}, out);
 }
 
-/* A build that fails begins again, so only a new maximum of its bytes is progress. A node builds
- * no view until it has joined the ring. */
+/* Reports a build of an index or a view that makes no progress. A build that fails begins again, so
+ * only a new maximum of its bytes is progress. A node builds no view until it has joined the
+ * ring. */
 static void check_build(outcome_watch *w, admin_request *q, buf *out)
 {
     build_backlog b;

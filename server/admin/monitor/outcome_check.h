@@ -21,7 +21,7 @@ typedef struct progress_mark {
 typedef struct request_mark {
     int64_t at_us;
     uint64_t requests, rate_limited, errors[CLIENT_ERROR_INVALID];
-    uint64_t paused; /* by the node's rate */
+    uint64_t paused; /* requests that the node's rate limit has paused */
 } request_mark;
 
 /* What a node remembers between two checks. A zeroed struct is ready for use. */
@@ -31,7 +31,7 @@ typedef struct outcome_watch {
     progress_mark hints, build;
     struct {
         buf symptoms;
-        uint64_t changes;  /* snapshot_count_changes when they were listed */
+        uint64_t changes;  /* snapshot_count_changes at the last listing */
         int64_t listed_us; /* 0: never */
     } snapshots;
 } outcome_watch;

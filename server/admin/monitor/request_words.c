@@ -2,7 +2,8 @@
 #include "base/must.h"
 #include "server/admin/monitor/events.h"
 
-/* By the endpoint's path below /api/v1/. Each completes "Node ADDRESS was asked to". */
+/* The action of each endpoint, by its path below /api/v1/. Each completes the sentence "Node
+ * ADDRESS was asked to". */
 static const struct {
     const char *path, *action;
 } actions[] = {

@@ -234,7 +234,7 @@ json_t *point_series_json(const point *p, unsigned series)
         return us ? number_json((double)us) : json_null();
     }
     unsigned nodes = p->ratios[series].nodes;
-    /* A sum without a node that ran, but lacks the figure, would count that node as 0. */
+    /* A sum is unknown if a running node lacks the figure, because that node would count as 0. */
     if (!nodes || (ratios[series].over_nodes == SUM && nodes < p->nodes))
         return json_null();
     return number_json(p->ratios[series].sum / (ratios[series].over_nodes == MEAN ? nodes : 1));

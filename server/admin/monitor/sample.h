@@ -27,8 +27,8 @@ typedef enum sample_value {
     SAMPLE_CPU_BUSY_MS,
     SAMPLE_CPU_MS,
     SAMPLE_LOAD_AVERAGE_MILLI,
-    /* Release 0.6.0 ends here. The other values have divisors of their own, which are 0 in its
-     * samples, so its periods are gaps in their series. */
+    /* The samples of release 0.6.0 end here. The later values have their own divisors, which are 0
+     * in those samples, so the series show gaps for periods recorded by 0.6.0. */
     SAMPLE_DETAIL_READINGS,
     SAMPLE_DETAIL_MS,
     SAMPLE_RESIDENT_BYTES,
@@ -59,7 +59,8 @@ typedef enum sample_value {
     SAMPLE_NETWORK_MS, /* 0: the interface is unknown */
     SAMPLE_RECEIVED_BYTES,
     SAMPLE_SENT_BYTES,
-    /* Release 0.7.0 ends here, and the same holds for its samples. */
+    /* The samples of release 0.7.0 end here. The series of the later values show gaps for periods
+     * recorded by 0.7.0. */
     SAMPLE_PROCESS_MS,
     SAMPLE_PROCESS_CPU_US,
     SAMPLE_BLOCK_CACHE_REQUESTS,

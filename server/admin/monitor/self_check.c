@@ -83,7 +83,8 @@ static void check_contention(admin_request *q, const table *t, buf *out)
     }
 }
 
-/* An elastic limit does not apply during a backlog, so it is not reported. */
+/* Reports a table's compaction backlog. An elastic throughput limit does not apply during a
+ * backlog, so it is reported as 0. */
 static void check_compaction(storage *s, const table *t, buf *out)
 {
     unsigned waiting = storage_compaction_backlog(s, &t->id);
@@ -249,7 +250,8 @@ static void check_identity_services(admin_request *q, buf *out)
     }
 }
 
-/* Only the node that compares the reports can tell whether these are a problem. */
+/* Reports this node's security settings. Only the node that compares all reports can tell whether
+ * they are a problem. */
 static void report_protections(admin_request *q, buf *out)
 {
     const int64_t changed_us = q->node->protections_changed_us;

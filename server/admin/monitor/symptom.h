@@ -31,14 +31,14 @@ typedef enum symptom_kind {
     SYMPTOM_UNSHARED,       /* key: the keyspace, of which the node has kept leftovers */
     SYMPTOM_CORRUPT_SOURCE, /* text: the error of this node's stream */
     SYMPTOM_OVERLOAD,  /* text and key: the statement that was delayed most often, and its client */
-    SYMPTOM_LOST,      /* key: the keyspace; text: the names of some of its tables with lost rows */
-    SYMPTOM_SNAPSHOTS, /* of leftovers; key: the keyspace; text: the tag of the oldest */
-    SYMPTOM_RESTORE,   /* an interrupted one; text: its command, if known */
-    SYMPTOM_CERTIFICATE, /* one that expires; key: its store; text: its subject and serial number */
-    SYMPTOM_IDENTITY_SERVICE, /* one that fails; key: the server or the issuer; text: why */
+    SYMPTOM_LOST,      /* key: the keyspace; text: some of its tables that have lost rows */
+    SYMPTOM_SNAPSHOTS, /* snapshots of leftovers; key: the keyspace; text: the oldest tag */
+    SYMPTOM_RESTORE,   /* an interrupted restore; text: its command, if known */
+    SYMPTOM_CERTIFICATE,      /* it expires; key: its store; text: its subject and serial number */
+    SYMPTOM_IDENTITY_SERVICE, /* it fails; key: the server or the issuer; text: the error */
     SYMPTOM_PROTECTIONS,      /* not a problem by itself; text: protections_text */
-    SYMPTOM_FILES_ADDED,      /* to the table's directory, while the node was stopped */
-    SYMPTOM_RATE,             /* the node's limit on requests has paused some */
+    SYMPTOM_FILES_ADDED, /* files were put into the table's directory while the node was stopped */
+    SYMPTOM_RATE,        /* the node's rate limit has paused requests */
     SYMPTOM_KINDS
 } symptom_kind;
 
@@ -105,7 +105,7 @@ typedef struct symptom {
             uint64_t idle_s;
         } build;
         struct {
-            uint64_t unused[2]; /* they keep the position of the next one in the format */
+            uint64_t unused[2]; /* keeps the position of `causes` in the format */
             uint64_t causes;
         } lacking;
         struct {
@@ -124,7 +124,7 @@ typedef struct symptom {
             uint64_t stops_logins, is_directory;
         } identity_service;
         struct {
-            uint64_t have_changed, age_s; /* of the change */
+            uint64_t have_changed, age_s; /* age_s: the time since the change */
         } protections;
         struct {
             uint64_t paused, per_second;

@@ -26,9 +26,10 @@ static bool requires_login(const admin_request *q)
     return setting == ADMIN_LOGIN_EXCEPT_MONITORING || !request_is_local(q);
 }
 
-/* Logins wait for system_auth, whose replicas may hang. The limit lies above that of the queue for
- * bcrypt, and each address has a few slots beyond it, so a flood does not crowd out the others.
- * Without a password, the name is the identity of a certificate. */
+/* Logs a request in, unless too many logins are in progress. If `password` is NULL, `name` is the
+ * identity of a certificate. Logins wait for system_auth, whose replicas may hang. The limit is
+ * higher than the limit of the bcrypt queue, and each address has a few slots beyond it, so a flood
+ * does not crowd out other clients. */
 static int co_fn log_in(admin_request *q, bytes name, const bytes *password)
 {
     enum { READING_MAX = 128, ASSURED = 4 };
@@ -51,13 +52,15 @@ static int co_fn log_in(admin_request *q, bytes name, const bytes *password)
     return r;
 }
 
-/* Null unless admin_encryption_options.certificate_logins makes the port ask for certificates. */
+/* Returns the identity in the client's certificate. It is null unless
+ * admin_encryption_options.certificate_logins makes the port ask for certificates. */
 static bytes identity_of(admin_request *q)
 {
     return certificate_identity(q->node, q->connection->stream, &q->arena);
 }
 
-/* A password goes before a certificate, which a browser may send unasked. */
+/* Logs in with the request's password or certificate. A password takes precedence, because a
+ * browser may send a certificate unasked. */
 static int co_fn log_in_by_request(admin_request *q)
 {
     const char *header = http_header(&q->http, "Authorization");
@@ -74,8 +77,9 @@ static int co_fn log_in_by_request(admin_request *q)
     return log_in(q, name, &password);
 }
 
-/* If a login has failed because the node cannot read the roles, says how an operator gets in. */
-static void add_way_in(admin_request *q)
+/* If a login has failed because the node cannot read the roles, adds to the error how an operator
+ * can get access. */
+static void add_access_advice(admin_request *q)
 {
     static const char undecided[] = "Unable to perform authentication";
     if (strncmp(q->err.text, undecided, strlen(undecided)) != 0)
@@ -96,7 +100,7 @@ int co_fn access_authenticate(admin_request *q)
         return 0;
     int r = log_in_by_request(q);
     if (r < 0)
-        add_way_in(q);
+        add_access_advice(q);
     return r;
 }
 

@@ -97,8 +97,8 @@ static bool gossips_owed_ranges(const ring *r, const char *address)
     return false;
 }
 
-/* Fails if the node reports an obstacle or does not answer. Gossip alone vouches for a node that
- * answers that it has no management port. */
+/* Fails if the node reports an obstacle or does not answer. A node that answers that it has no
+ * management port is checked only by its gossip state. */
 static int co_fn check_node(admin_request *q, const char *address, bool is_self)
 {
     readiness found;
@@ -116,8 +116,9 @@ static int co_fn check_node(admin_request *q, const char *address, bool is_self)
     return 0;
 }
 
-/* Fails with the first obstacle that a node reports. This node's own fetch comes last, so that it
- * is named only if the other nodes are sound. The scripts in containers/ rely on that. */
+/* Fails with the first obstacle that a node reports. If this node is fetching rows, it is checked
+ * last, so that its fetch is reported only if the other nodes have no obstacle. The scripts in
+ * containers/ rely on that. */
 static int co_fn check_cluster(admin_request *q)
 {
     unsigned n;

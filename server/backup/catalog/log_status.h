@@ -53,5 +53,5 @@ const log_gap *log_status_clock_gap(const log_status *s, int64_t ms);
  * LOG_GAPS_MAX entries; beyond that, the two oldest gaps of one kind are merged. Returns whether
  * the status has changed. */
 bool log_status_add_gap(log_status *s, log_gap gap);
-/* The same for each gap of another status. */
+/* Calls log_status_add_gap for each gap of `from`. */
 void log_status_add_gaps(log_status *s, const log_status *from);

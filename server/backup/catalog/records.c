@@ -57,7 +57,7 @@ const char *pin_object(const char *name, int64_t until_ms, uint64_t restore, are
     return arena_printf(a, FOLDER "%s/" PIN "%" PRId64 "-%016" PRIx64, name, until_ms, restore);
 }
 
-static char *replace(char *text, char from, char to)
+static char *replace_char(char *text, char from, char to)
 {
     for (char *p = text; (p = strchr(p, from));)
         *p = to;
@@ -67,7 +67,7 @@ static char *replace(char *text, char from, char to)
 const char *damage_object(const char *name, const char *damaged, arena *a)
 {
     return arena_printf(a, FOLDER "%s/" DAMAGE_MARK "%s", name,
-                        replace(arena_strdup(a, damaged), '/', '='));
+                        replace_char(arena_strdup(a, damaged), '/', '='));
 }
 
 const char *data_prefix(const uuid *host, arena *a)
@@ -118,7 +118,7 @@ record_name record_name_parse(const char *object, arena *a)
     x.id.name = name;
     x.kind = parse_file_name(slash + 1, &x);
     if (x.kind == RECORD_DAMAGE)
-        x.damaged = replace(arena_strdup(a, slash + 1 + strlen(DAMAGE_MARK)), '=', '/');
+        x.damaged = replace_char(arena_strdup(a, slash + 1 + strlen(DAMAGE_MARK)), '=', '/');
     return x;
 }
 

@@ -70,7 +70,7 @@ typedef struct part_table {
     /* Where this replica is incomplete. Parts of release 0.4.0 do not say. */
     key_ranges damaged; /* it has lost entries, which may have been tombstones */
     key_ranges behind;  /* it has yet to get rows from other nodes */
-    bool has_format_4;  /* one of its SSTables */
+    bool has_format_4;  /* at least one of the files is an SSTable of format 4 */
 } part_table;
 
 typedef struct backup_part {
@@ -99,7 +99,8 @@ typedef enum record_kind {
     RECORD_DAMAGE,
     RECORD_PIN
 } record_kind;
-/* kind: RECORD_SCHEMA, RECORD_EXPIRY or RECORD_DELETION. */
+/* Returns the object name of a backup's record. `kind` is RECORD_SCHEMA, RECORD_EXPIRY or
+ * RECORD_DELETION. */
 const char *record_object(const backup_id *id, record_kind kind, arena *a);
 typedef struct record_name {
     record_kind kind;

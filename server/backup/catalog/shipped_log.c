@@ -61,7 +61,8 @@ static bool parse_object(const char *name, const uuid *host, arena *a, log_objec
            strcmp(log_object_name(host, o, a), name) == 0;
 }
 
-/* The listing follows the status, so that it has all that the status counts. */
+/* The objects are listed after the status is read, so that the listing has every object that the
+ * status counts. */
 int host_log_read(backup_task *t, void *arg)
 {
     host_log *l = arg;

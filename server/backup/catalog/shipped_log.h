@@ -30,7 +30,8 @@ typedef struct host_log {
     const char *unreadable;     /* why its status cannot be used, if it has one */
     int64_t joined_ms, left_ms; /* in a cluster_log_of: when it was in the ring */
 } host_log;
-/* Each is a task_fn of a host_log. The first needs only its host, and fills in the rest. */
+/* Both are a task_fn whose arg is a host_log. host_log_read needs only its host, and reads the
+ * status and the list of objects. host_log_write_status uploads the status. */
 int host_log_read(backup_task *t, void *arg);
 int host_log_write_status(backup_task *t, void *arg);
 

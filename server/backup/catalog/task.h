@@ -29,7 +29,8 @@ int co_fn task_run(backup_task *t, task_fn *fn, void *arg);
  * gets a lane: a separate task whose arena is reset after the call. */
 typedef int task_item_fn(backup_task *lane, void *arg, size_t i);
 int co_fn task_each(backup_task *t, size_t n, task_item_fn *fn, void *arg);
-/* The same for a function that suspends instead of blocking. It runs on worker 0. */
+/* Like task_each, for a function that suspends instead of blocking. The function runs on worker
+ * 0. */
 int co_fn task_each_co(backup_task *t, size_t n, task_item_fn *fn, void *arg);
 
 /* ERR_CANCELLED if the task is to stop. */
@@ -57,6 +58,6 @@ static inline int64_t time_if_past(const node *n, int64_t ms)
     return ms - CLOCK_FAULT_MS > node_now_ms(n) ? 0 : ms;
 }
 
-/* For messages: "1.5 GiB", "2026-03-31T11:55:00.000Z". */
+/* Format a size or a time for messages: "1.5 GiB", "2026-03-31T11:55:00.000Z". */
 const char *task_size_text(backup_task *t, uint64_t bytes);
 const char *time_text(int64_t ms, arena *a);

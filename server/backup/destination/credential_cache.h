@@ -18,7 +18,8 @@ credential_cache *credential_cache_free(credential_cache *c); /* returns NULL */
 /* A service that issues temporary credentials. */
 typedef struct credential_source credential_source;
 struct credential_source {
-    /* Makes one attempt. The strings are in the arena. ERR_UNAVAILABLE: a retry may succeed. */
+    /* Makes one attempt to get credentials, with their strings in the arena. ERR_UNAVAILABLE: a
+     * retry may succeed. */
     int (*fetch)(credential_source *s, arena *a, s3_credentials *ret, err_info *err);
     /* A hash of what the source presents to the service. A change makes a renewal due. */
     uint64_t revision;
@@ -28,7 +29,8 @@ struct credential_source {
 };
 
 /* Gets the node's credentials, with their strings in the arena. It makes at most one attempt to
- * renew them, or waits for that of another thread if there are none to serve meanwhile. */
+ * renew them. If another thread is renewing them and there are none to serve meanwhile, it waits
+ * for that thread. */
 int credential_cache_get(credential_cache *c, credential_source *s, arena *a, s3_credentials *ret,
                          err_info *err);
 

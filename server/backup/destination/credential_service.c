@@ -17,7 +17,7 @@ static bool write_response(http_exchange *x, bytes piece)
     return response->n <= RESPONSE_MAX;
 }
 
-static int judge(const call *done, const credential_request *q, err_info *err)
+static int check_response(const call *done, const credential_request *q, err_info *err)
 {
     const http_exchange *x = &done->http;
     if (done->response.n > RESPONSE_MAX)
@@ -44,7 +44,7 @@ int credential_service_ask(const credential_client *c, const credential_request 
                        .stop = c->stop,
                        .write = write_response}};
     c->engine->perform_within(c->session, &x.http, TIMEOUT_S);
-    const int r = judge(&x, q, err);
+    const int r = check_response(&x, q, err);
     if (r == 0)
         *ret = x.response.n ? arena_str(a, buf_view(&x.response)) : "";
     buf_done(&x.response);

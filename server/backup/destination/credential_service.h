@@ -8,7 +8,7 @@
 #include "server/backup/destination/credential_cache.h"
 #include "server/backup/destination/http_engine.h"
 
-/* What a source of credentials borrows from the bucket's client. */
+/* The HTTP client and settings that a credential source borrows from the bucket's client. */
 typedef struct credential_client {
     env *env;
     const http_engine *engine;
@@ -20,15 +20,16 @@ typedef struct credential_client {
 
 /* A request without a body, to a service on the node's machine. */
 typedef struct credential_request {
-    const char *service; /* its name in errors */
+    const char *service; /* the service's name in error messages */
     const char *method, *url, *header;
     const char *advice; /* what to do if the request fails */
 } credential_request;
 
-/* Returns the body of the response in the arena. */
+/* Sends the request, and returns the body of the response in the arena. */
 int credential_service_ask(const credential_client *c, const credential_request *q, arena *a,
                            const char **ret, err_info *err);
 
-/* Returns the credentials of a JSON response, with their strings in the arena. */
+/* Sends the request, and parses credentials from its JSON response, with their strings in the
+ * arena. */
 int credential_service_fetch(const credential_client *c, const credential_request *q, arena *a,
                              s3_credentials *ret, err_info *err);

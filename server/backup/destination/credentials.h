@@ -16,7 +16,7 @@ typedef struct s3_credentials {
     const char *process;           /* a command that prints the above; NULL: none */
     const char *region;            /* NULL: the profile names none */
     int64_t expires_ms;            /* since 1970; 0: unknown */
-    int64_t renew_ms;              /* when they are to be loaded again */
+    int64_t renew_ms;              /* when the credentials must be loaded again */
     const char *token_file, *role; /* a web identity, and the role that it may assume; NULL: none */
 } s3_credentials;
 
@@ -42,7 +42,8 @@ const char *s3_configured_region(env *e, arena *a);
 
 /* A profile of a file in the format of ~/.aws/credentials. What it lacks is NULL. */
 s3_credentials s3_credentials_parse_file(bytes text, const char *profile, arena *a);
-/* A JSON object whose member `token_name` has the session token. What it lacks is NULL or 0. */
+/* Parses credentials from a JSON object whose member `token_name` has the session token. Missing
+ * members are NULL or 0. */
 s3_credentials s3_credentials_parse_json(bytes text, const char *token_name, arena *a);
 /* The output of a credential_process. */
 int s3_credentials_parse_output(bytes text, arena *a, s3_credentials *ret, err_info *err);

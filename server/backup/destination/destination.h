@@ -14,8 +14,8 @@
 
 typedef struct destination destination;
 
-/* Reads the key file, and does not contact the destination. cache: that of the node; it may be NULL
- * if no object is accessed. */
+/* Opens the configured destination. It reads the key file, and does not contact the destination.
+ * `cache` is the node's credential cache, and may be NULL if no object is accessed. */
 int destination_open(env *e, const config *c, credential_cache *cache, const atomic_bool *stop,
                      destination **ret, err_info *err);
 destination *destination_close(destination *d); /* NULL is fine; returns NULL */

@@ -10,7 +10,7 @@ typedef struct driver_ops {
     /* From an offset to the end. */
     int (*get)(driver *d, const char *name, uint64_t offset, const object_sink *to, err_info *err);
     int (*remove)(driver *d, const char *name, err_info *err);
-    /* Adds the objects with array_add, in any order. */
+    /* Appends the objects with this prefix to the listing, with array_add and in any order. */
     int (*list)(driver *d, const char *prefix, arena *a, object_listing *to, err_info *err);
     /* NULL if interrupted uploads are listed as objects. */
     void (*abort_uploads)(driver *d, const char *prefix);

@@ -116,10 +116,10 @@ static void perform(void *session, http_exchange *x)
     curl_slist_free_all(headers);
 }
 
-static void perform_within(void *session, http_exchange *x, long timeout_s)
+static void perform_within(void *session, http_exchange *exchange, long timeout_s)
 {
     curl_easy_setopt(session, CURLOPT_TIMEOUT, timeout_s);
-    perform(session, x);
+    perform(session, exchange);
 }
 
 static void initialize(void)

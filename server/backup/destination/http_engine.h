@@ -36,5 +36,5 @@ typedef struct http_engine {
     void (*close)(void *session);
     void (*perform)(void *session, http_exchange *x);
     /* As `perform`, but the whole exchange fails after the timeout. */
-    void (*perform_within)(void *session, http_exchange *x, long timeout_s);
+    void (*perform_within)(void *session, http_exchange *exchange, long timeout_s);
 } http_engine;

@@ -21,7 +21,7 @@ static int choose_standard_endpoint(const char **ret, err_info *err)
     return 0;
 }
 
-/* Chooses the service as Amazon's SDKs do. The result has no final slash. */
+/* Chooses the metadata service's URL as Amazon's SDKs do. The result has no final slash. */
 static int choose_endpoint(arena *a, const char **ret, err_info *err)
 {
     const char *disabled = s3_variable("AWS_EC2_METADATA_DISABLED");
@@ -39,7 +39,8 @@ static int choose_endpoint(arena *a, const char **ret, err_info *err)
     return 0;
 }
 
-/* Asks for a text of one word, which is safe to put into a header. */
+/* Sends a request whose answer is one word, and checks that the word is safe to put into a
+ * header. */
 static int ask_for_word(const credential_client *c, const credential_request *q, arena *a,
                         const char **ret, err_info *err)
 {

@@ -11,5 +11,6 @@ typedef struct instance_role {
     const credential_client *client;
 } instance_role;
 
-/* Makes a source for credential_cache.h. It sends no request. */
+/* Initializes a credential source (credential_cache.h) for the instance's role. It sends no
+ * request. */
 void instance_role_init(instance_role *role, const credential_client *client);

@@ -13,8 +13,8 @@ typedef struct pod_identity {
     err_info error; /* why the URL or the token is unusable; its code is 0 if both are usable */
 } pod_identity;
 
-/* Makes a source for credential_cache.h. It reads the token into the arena, so call it for each
- * use: Kubernetes renews the token. It sends no request. */
+/* Initializes a credential source (credential_cache.h) for the pod, and sends no request. It reads
+ * the token into the arena. Call it for each use, because Kubernetes renews the token. */
 void pod_identity_init(pod_identity *p, const credential_client *client, arena *a);
 
 /* Whether the token may go to this URL: over HTTPS, or to loopback or the agent's own address. */

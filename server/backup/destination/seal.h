@@ -30,7 +30,8 @@ unsealer *unsealer_new(const seal_keys *k, const char *name, const object_sink *
 int unsealer_write(unsealer *u, bytes stored, err_info *err);
 /* After the last stored byte. */
 int unsealer_finish(unsealer *u, err_info *err);
-/* Drops the stored bytes that have not passed their check, and gives the offset of the first.
- * Returns false if the sink has failed, because reading again would not help. */
+/* Prepares for a repeated download: drops the stored bytes that have not passed their check, and
+ * sets *ret_offset to the first of them. Returns false if the sink has failed, because reading
+ * again would not help. */
 bool unsealer_rewind(unsealer *u, uint64_t *ret_offset);
 unsealer *unsealer_free(unsealer *u); /* returns NULL */

@@ -42,8 +42,8 @@ static const char *make_form(const web_identity *w, arena *a)
                         s3_escape(w->token, false, a));
 }
 
-/* Chooses the service as Amazon's SDKs do. The bucket's certificate authority applies only to a
- * configured one. */
+/* Chooses the URL of STS as Amazon's SDKs do. The bucket's certificate authority applies only to an
+ * endpoint that the environment sets. */
 static int choose_service(const credential_client *sts, http_exchange *x, arena *a, err_info *err)
 {
     const char *variable =
@@ -57,8 +57,9 @@ static int choose_service(const credential_client *sts, http_exchange *x, arena 
     return 0;
 }
 
-/* Whether Amazon's SDKs repeat the request. The service answers 400 too while it throttles, or
- * cannot get the identity provider's key in time, in which case it calls the token invalid. */
+/* Whether Amazon's SDKs would retry after this response. STS also answers 400 while it throttles,
+ * or if it cannot get the identity provider's key in time, in which case it calls the token
+ * invalid. */
 static bool is_transient(long status, const char *code)
 {
     static const char *const codes[] = {
@@ -128,7 +129,7 @@ static int exchange(credential_source *s, arena *a, s3_credentials *ret, err_inf
     return r;
 }
 
-/* A new token may be that of another subject, so it makes a renewal due. */
+/* A new token may belong to another subject, so it makes a renewal due. */
 void web_identity_init(web_identity *w, const credential_client *sts, const s3_credentials *c,
                        arena *a)
 {

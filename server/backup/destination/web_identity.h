@@ -11,11 +11,11 @@ typedef struct web_identity {
     credential_source source;
     const credential_client *sts;
     const char *role;
-    const char *token; /* NULL: it cannot be read */
+    const char *token; /* NULL: the token cannot be read */
     err_info token_error;
 } web_identity;
 
-/* Makes a source for credential_cache.h of credentials that name a web identity. It reads the token
- * into the arena, so call it for each use: Kubernetes renews the token. */
+/* Initializes a credential source (credential_cache.h) for the web identity that `c` names. It
+ * reads the token into the arena. Call it for each use, because Kubernetes renews the token. */
 void web_identity_init(web_identity *w, const credential_client *sts, const s3_credentials *c,
                        arena *a);

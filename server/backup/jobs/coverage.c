@@ -156,7 +156,9 @@ table_coverage coverage_compute(const backup_contents *c, const uuid *table, uns
 
 /* ---- all tables ---- */
 
-/* A node that has files of a table but none of its ranges may have the only rows. */
+/* Whether the backup has a part from every host, and no replica was incomplete. A node that has
+ * files of a table but none of its ranges also makes it incomplete, because that node may have the
+ * only rows. */
 static bool is_complete(const backup_contents *c)
 {
     for (const backup_part *p = c->parts; p < c->parts + c->n_parts; p++)

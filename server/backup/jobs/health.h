@@ -27,6 +27,6 @@ void backups_check_presence(backups *b, int64_t max_age_us);
 int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_info *err);
 /* For storage_options.archiving.gives_up. */
 bool co_fn backups_give_up_segment(void *arg, uint64_t waiting_bytes);
-/* Ends the table's points in time until the next backup, because its rows change outside the commit
- * log. Call it once the coordinator has opened. */
+/* Records that a table's rows change outside the commit log, so that no later point in time can be
+ * restored until the next backup. Call it only after the coordinator has opened. */
 void co_fn backups_note_unlogged(backups *b, const uuid *table);

@@ -6,7 +6,8 @@
 
 /* What this node knows of the cluster's backups. Leaders pass it on when they release a claim. */
 typedef struct outcome {
-    int64_t stored_ms, succeeded_ms; /* when the newest backup began, and the newest complete one */
+    /* When the newest backup, and the newest complete backup, began. */
+    int64_t stored_ms, succeeded_ms;
     int64_t failed_ms;
     char failure[sizeof((err_info *)0)->text];
     bool unsaved;
@@ -16,7 +17,7 @@ typedef struct outcome {
 typedef struct presence {
     bool is_running;
     int64_t checked_us; /* env_mono_us */
-    int64_t stored_ms;  /* of the outcome at that time; a newer backup makes the check stale */
+    int64_t stored_ms;  /* outcome.stored_ms at the check; a newer backup makes the check stale */
     char problem[sizeof((err_info *)0)->text]; /* empty: none */
     char damage[sizeof((err_info *)0)->text];  /* of any backup of the cluster; empty: none */
     bool is_damage_stale;                      /* the marks may have changed since */
@@ -38,7 +39,7 @@ struct backups {
     effort listing; /* of backups_list */
     co_mutex listing_lock;
     struct held_files *held; /* from STEP_HOLD until the claim ends */
-    atomic_bool lacks_space; /* for the files of a restore; see pieces_end_claim */
+    atomic_bool lacks_space; /* a restore's files have run out of space; see pieces_end_claim */
     writer writer;
     struct shipper *shipper;
     struct unfinished *unfinished;
@@ -51,8 +52,9 @@ struct backups {
 
 /* schedule.c */
 void co_fn outcome_load(backups *b);
-void co_fn outcome_learn(void *backups); /* a background task */
-void co_fn outcome_save(backups *b);     /* if it has changed */
+/* A background task that reads the newest backups from the destination if this node knows none. */
+void co_fn outcome_learn(void *backups);
+void co_fn outcome_save(backups *b); /* if it has changed */
 /* Notes a backup of this cluster that is in the destination. Only a complete one is a success. */
 void outcome_note_backup(backups *b, const backup_manifest *m);
 void outcome_note_catalog(backups *b, const catalog *c);
@@ -64,7 +66,7 @@ void outcome_merge(node *n, reader *in);
 int schedule_check_clock(backups *b, err_info *err);
 /* Whether the schedule asks for a backup that is newer than the last complete one. */
 bool schedule_is_due(const backups *b);
-/* Whether an incomplete backup is already stored for the present time of the schedule. */
+/* Whether an incomplete backup is already stored for the current scheduled time. */
 bool schedule_is_repeating(const backups *b);
 /* Whether this node is to start that backup now. */
 bool schedule_is_my_turn(const backups *b);
@@ -77,13 +79,15 @@ void presence_note_marks(backups *b);
 /* verify.c: whether this node is to start a scheduled verification now. */
 bool co_fn verification_is_due(backups *b);
 
-/* take.c: checks that the leader may write, and waits while that is not known. */
+/* take.c: checks that the job's leader may write to the destination, and waits while that is not
+ * known. */
 int co_fn job_check_writer(job *j);
 
 /* upload.c */
 void co_fn held_files_release(node *n);
 struct sstable;
-part_file describe_file(backup_task *t, struct sstable *x); /* it blocks */
+/* Returns an SSTable's entry for a part: its size, fingerprint and key range. Blocks. */
+part_file describe_file(backup_task *t, struct sstable *file);
 
 /* purge.c: applies backup_retention, and deletes what no backup needs. The job holds its claims.
  * deleted: the name of a backup whose manifest the job has deleted, or NULL. */
@@ -93,7 +97,8 @@ int co_fn purge(job *j, const char *deleted);
 int delete_reversibly(backup_task *t, const backup_manifest *m);
 
 /* shipper.c */
-/* With a table id, the key of the row in system.ilion_state that backups_note_unlogged writes. */
+/* The key of the row in system.ilion_state that backups_note_unlogged writes, followed by the
+ * table's id. */
 #define IMPORT_KEY "import "
 /* Returns NULL without backup_continuous. The functions below accept a NULL shipper. */
 struct shipper *shipper_new(node *n);

@@ -28,7 +28,7 @@ typedef struct job_order {
     restore_mode mode;
     bool is_dry_run;     /* it reports its plan, and changes nothing */
     bool allows_missing; /* it restores what it can get of a damaged or incomplete backup */
-    bool abandons;       /* it restores nothing, and removes what an interrupted restore has left */
+    bool abandons; /* the job restores nothing, and removes what an interrupted restore has left */
     /* The user and client that requested a restore. A running job holds a reference to the user,
      * which is NULL if there was no login. */
     struct user *user;

@@ -10,7 +10,7 @@ enum { NAME_MAX_BYTES = 4096 };
 
 /* ---- the file ---- */
 
-/* Succeeds if there is no receipt. */
+/* Durably deletes the receipt. Succeeds if there is none. */
 static int remove_receipt(node *n, err_info *err)
 {
     autofree char *path = xprintf(RECEIPT_PATH, n->config->commitlog_directory);
@@ -20,7 +20,8 @@ static int remove_receipt(node *n, err_info *err)
     return env_sync_dir(n->home, n->config->commitlog_directory, err);
 }
 
-/* A full disk must not stop the uploads, which free it. An old receipt must not stay. */
+/* If the receipt cannot be written, the old one is deleted instead: it must not stay, and a full
+ * disk must not stop the uploads, which free it. */
 int log_receipt_write(backup_task *t, void *arg)
 {
     node *n = t->node;
@@ -47,10 +48,11 @@ static int compare_receipt(backup_task *t, void *arg)
     return r == ERR_NOT_FOUND ? 0 : r;
 }
 
-/* ---- the row ---- */
+/* ---- the row in system.ilion_state ---- */
 
-/* Stores the row unless it equals `saved`. A run without continuous backup clears it, and an
- * earlier release drops its last byte. Both thereby cancel the receipt. */
+/* Stores since_ms and the destination in system.ilion_state, unless the row equals `saved`. A run
+ * without continuous backup clears the row, and an earlier release drops its last byte. Both
+ * thereby invalidate the receipt. */
 static int co_fn save_since(node *n, int64_t since_ms, bytes saved, err_info *err)
 {
     buf row = {0};
@@ -65,7 +67,7 @@ static int co_fn save_since(node *n, int64_t since_ms, bytes saved, err_info *er
     return r;
 }
 
-/* A new node has missed nothing. */
+/* The result is 0 for a new node, which has missed no segment. */
 int64_t co_fn log_receipt_start(node *n)
 {
     const config *c = n->config;
@@ -89,16 +91,16 @@ int64_t co_fn log_receipt_start(node *n)
 
 /* ---- the check ---- */
 
-/* Whether the status has yet to account for an interruption that ended at since_ms. One that
+/* Whether the status has yet to account for an interruption that ended at since_ms. A status that
  * reaches into this run was written before the clock was set back. */
-static bool predates(const log_status *s, int64_t since_ms, int64_t started_ms)
+static bool status_misses_gap(const log_status *s, int64_t since_ms, int64_t started_ms)
 {
     return s->next && s->since_ms < since_ms &&
            (s->until_ms < since_ms || s->until_ms >= started_ms);
 }
 
-/* The gap is this destination's alone, so only its status has it. It must be there before the next
- * upload, whose receipt would hide it. */
+/* The gap concerns only this destination, so only its status records the gap. The status must be
+ * stored before the next upload, whose receipt would hide the gap. */
 int co_fn log_receipt_check(backup_task *t, host_log *found, int64_t *since_ms)
 {
     int64_t started_ms = t->node->info.started_us / 1000;
@@ -112,7 +114,7 @@ int co_fn log_receipt_check(backup_task *t, host_log *found, int64_t *since_ms)
         *since_ms = started_ms;
     }
     log_gap gap = {GAP_DISCARDED, MIN(found->status.until_ms, *since_ms - 1), *since_ms};
-    if (!predates(&found->status, *since_ms, started_ms) ||
+    if (!status_misses_gap(&found->status, *since_ms, started_ms) ||
         !log_status_add_gap(&found->status, gap))
         return 0;
     log_warn(t->node->home->log,

@@ -10,11 +10,12 @@
 #pragma once
 #include "server/backup/catalog/shipped_log.h"
 
-/* Call this once at every start, also without continuous backup. Returns since when all segments
- * have gone to this backup_destination, by the text of that setting. */
+/* Returns the time since which all segments have gone to the current backup_destination, judging by
+ * the text of that setting. Call it once at every start, even without continuous backup. */
 int64_t co_fn log_receipt_start(node *n);
-/* A task_fn; arg is the name of the segment that was just uploaded. */
+/* Writes the receipt. It is a task_fn whose arg is the name of the segment that was just
+ * uploaded. */
 int log_receipt_write(backup_task *t, void *arg);
-/* Compares the receipt with the log in the destination. If that lacks segments, this advances
+/* Compares the receipt with the log in the destination. If the destination lacks segments, advances
  * *since_ms, and adds the gap to the status, both in *found and in the destination. */
 int co_fn log_receipt_check(backup_task *t, host_log *found, int64_t *since_ms);

@@ -23,7 +23,7 @@ unsigned schema_tolerance(const schema *s);
 /* The keyspaces whose writes at QUORUM may be only on nodes that the job has lost. */
 typedef struct shortfall {
     unsigned n, n_ranges;
-    const char **keyspaces; /* array_add can extend it */
+    const char **keyspaces; /* may be extended with array_add */
     const char *text;       /* names the nodes and the ranges */
 } shortfall;
 /* ERR_UNAVAILABLE, with that text, if no keyspace with tables is complete. *ret has the

@@ -129,7 +129,8 @@ int co_fn step_find_loss(backup_task *t, reader *args, buf *answer)
     return step_check_args(t, args);
 }
 
-/* Backups from after a loss of rows are complete, but only the earlier ones have those rows. */
+/* Asks all nodes for their latest loss of rows, and sets p->loss_ms. Backups from after a loss are
+ * complete, but only the earlier backups have the lost rows. */
 static int co_fn find_loss(job *j, purging *p)
 {
     if (j->order.kind != OPERATION_BACKUP || ring_find_earlier(j->op.ring, RELEASE_0_8))

@@ -3,7 +3,8 @@
 #include "cql/where/row_values.h"
 #include "server/backup/catalog/saved_schema.h"
 
-/* Their order is part of the format. A backup lacks the last one if a node ran 0.7.0 or older. */
+/* The tables of system_auth in a backup. Their order is part of the format. A backup lacks the last
+ * one if a node ran 0.7.0 or older. */
 enum { CIDR_GROUPS, GRANTS, RESOURCES, MEMBERS, DATACENTERS, NETWORKS, IDENTITIES, ROLES, LEVELS };
 static const char *const auth_tables[] = {
     [CIDR_GROUPS] = "cidr_groups",

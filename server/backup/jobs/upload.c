@@ -21,7 +21,8 @@ typedef struct held_files {
     arena arena;
     schema *schema;
     backup_part part;
-    /* For each table of the part: a flush that is yet to be awaited, and its files, or NULL. */
+    /* For each table of the part: the flush that has yet to be awaited, and the held files. Either
+     * may be NULL. */
     snapshot_cut **cuts;
     table_version **versions;
     uint64_t log_ms, log_number; /* the place in the log before the first table was held */
@@ -62,7 +63,8 @@ static void add_known_gaps(const node *n, const schema *s, part_table *x, arena 
         x->damaged = all;
 }
 
-/* Adds the table's name to an error. A table that was dropped meanwhile has no error. */
+/* Adds the table's name to the error r, and returns r. Returns 0 if the table was dropped
+ * meanwhile. */
 static int table_result(backup_task *t, const held_files *h, const part_table *x, int r)
 {
     const table *source = schema_table_by_id(h->schema, &x->id);
@@ -72,8 +74,9 @@ static int table_result(backup_task *t, const held_files *h, const part_table *x
                    arena_strdup(&t->arena, t->err.text));
 }
 
-/* Fixes the rows of the part's table at this index, and begins its flush. A range may become
- * complete during the flush, with rows that the flush lacks, so a gap counts from before. */
+/* Freezes the contents of the part's table `at`, and begins its flush. Its incomplete ranges are
+ * recorded first, because a range may become complete during the flush, with rows that the flush
+ * lacks. */
 static int co_fn cut_table(backup_task *t, held_files *h, unsigned at)
 {
     node *n = t->node;
@@ -119,7 +122,7 @@ static int co_fn hold_keyspace(backup_task *t, held_files *h, const schema *s, c
     return r;
 }
 
-static int co_fn hold_all(backup_task *t, schema *s)
+static int co_fn hold_files_of_all_keyspaces(backup_task *t, schema *s)
 {
     node *n = t->node;
     int r = 0;
@@ -139,8 +142,9 @@ static int co_fn hold_all(backup_task *t, schema *s)
     return r;
 }
 
-/* The cluster's id is zeros when the step is repeated while transactions are paused. Unless the
- * schema has changed, it then only cuts the transactional tables, and step_upload holds them. */
+/* Holds this node's SSTables for a backup. The cluster's id is zeros when the step is repeated
+ * while transactions are paused. Unless the schema has changed, the step then only cuts the
+ * transactional tables, and step_upload holds their files. */
 int co_fn step_hold(backup_task *t, reader *args, buf *answer)
 {
     const uint64_t version = rd_be64(args);
@@ -153,7 +157,7 @@ int co_fn step_hold(backup_task *t, reader *args, buf *answer)
     held_files *h = t->node->backups->held;
     schema *s = coordinator_schema(t->node->coordinator, t->node->home);
     const bool keeps = is_repeated && h && uuid_eq(h->schema->version, s->version);
-    r = keeps ? 0 : hold_all(t, s);
+    r = keeps ? 0 : hold_files_of_all_keyspaces(t, s);
     for (unsigned i = 0; keeps && i < h->part.n_tables && r == 0; i++) {
         const table *source = schema_table_by_id(h->schema, &h->part.tables[i].id);
         r = table_is_transactional(source) && !h->cuts[i] ? cut_table(t, h, i) : 0;
@@ -188,16 +192,16 @@ typedef struct upload {
 /* Generations can repeat after a node was restored from directories. The end of a file has a
  * checksum of its statistics, which tells such files apart. If it cannot be read, the name matches
  * no object, and the upload finds the damage. */
-part_file describe_file(backup_task *t, sstable *x)
+part_file describe_file(backup_task *t, sstable *file)
 {
     uint8_t tail[TAIL_BYTES + sizeof(uint64_t)];
-    uint64_t size = sstable_size(x);
+    uint64_t size = sstable_size(file);
     size_t n = size < TAIL_BYTES ? size : TAIL_BYTES;
-    const sstable_stats *st = sstable_get_stats(x);
-    if (sstable_read_bytes(x, size - n, tail, n, &t->err) < 0)
+    const sstable_stats *st = sstable_get_stats(file);
+    if (sstable_read_bytes(file, size - n, tail, n, &t->err) < 0)
         n = 0;
     put_be64(tail + n, size);
-    return (part_file){sstable_generation(x), size,
+    return (part_file){sstable_generation(file), size,
                        destination_fingerprint(t->destination, bytes_of(tail, n + sizeof size)),
                        key_head(st->min_key, 0), key_head(st->max_key, 0)};
 }

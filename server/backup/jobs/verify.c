@@ -52,7 +52,8 @@ static int read_manifest(backup_task *t, verifying *v)
     return r;
 }
 
-/* A schema that is damaged or missing is no error, but a lost object. */
+/* Reads the backup's schema. A damaged or missing schema is recorded as a lost object, and is not
+ * an error. */
 static int read_schema(backup_task *t, verifying *v)
 {
     saved_schema saved;

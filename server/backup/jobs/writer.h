@@ -19,7 +19,7 @@ typedef struct writer_state {
     uint64_t confirmed, token;
     /* A hash of the backup_destination last written to, and the inode of its directory. */
     uint64_t destination, destination_inode;
-    /* The tokens that earlier destinations still have, the latest first; then zeros. */
+    /* The tokens that were left in earlier destinations, the latest first. Unused entries are 0. */
     uint64_t left[LEFT_TOKENS_MAX];
 } writer_state;
 
@@ -31,8 +31,8 @@ typedef struct writer {
     uint64_t site;
     int64_t rival_seen_ms; /* in this node's record, while another site may still renew it */
     /* Other files may read these results of the last check. */
-    bool is_accepted, is_refused; /* it has passed; it has found another writer */
-    err_info problem;             /* why it has refused this node's key or settings, if it has */
+    bool is_accepted, is_refused; /* the check has passed; the check has found another writer */
+    err_info problem; /* why the check has refused this node's key or settings, if it has */
 } writer;
 
 void writer_init(writer *w, node *n);
@@ -43,9 +43,10 @@ void co_fn writer_keep_renewing(void *arg);
 typedef enum writer_intent {
     INTENT_RENEW,     /* only renews this node's record */
     INTENT_CLAIM,     /* also claims a destination that has no owner */
-    INTENT_DELETE,    /* the same, but succeeds if there is no space for this node's record */
+    INTENT_DELETE,    /* like INTENT_CLAIM, but succeeds without space for this node's record */
     INTENT_TAKE_OVER, /* also displaces another owner, or another data directory of this host id */
     INTENT_FOLLOW     /* the leader of a backup has passed its check as a writer of `cluster` */
 } writer_intent;
-/* `cluster` is NULL, except with INTENT_FOLLOW. */
+/* Checks that this node may write to the destination, and renews or claims it as the intent says.
+ * `cluster` is NULL, except with INTENT_FOLLOW. */
 int co_fn writer_check(backup_task *t, writer_intent i, const uuid *cluster);

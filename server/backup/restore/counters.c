@@ -88,8 +88,9 @@ static int co_fn was_incremented(restore_plan *p, const table *of, bool *ret)
     return r < 0 ? r : find_increment(t, of, since_us, ret);
 }
 
-/* 1: the table has continued to count from the backup's values, and must stay as it is. That is the
- * backup's own table, or one that the interrupted run has completed and opened. */
+/* Checks that a counter table can take the backup's rows. Returns 1 if the table has continued to
+ * count from the backup's values, and must stay as it is. That applies to the backup's own table,
+ * and to one that the interrupted run has completed and opened. */
 static int co_fn check_table(restore_plan *p, const restore_target *x, const table *live)
 {
     backup_task *t = &p->job->task;

@@ -1,6 +1,7 @@
 #include "server/backup/restore/definitions.h"
 
-/* A closed table has a part of the rows of its own backup, and another one cannot complete it. */
+/* Refuses to merge into a table that the restore of another backup has left closed. The table has
+ * only a part of that backup's rows, which this backup cannot complete. */
 static int check_closed(const restore_plan *p, const restore_target *x, const table *t,
                         err_info *err)
 {

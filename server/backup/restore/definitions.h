@@ -26,10 +26,12 @@ int co_fn definitions_apply(restore_plan *p, const restore_script *script);
  * merge could give a counter a value that it never had. */
 int co_fn counters_check(restore_plan *p);
 
-/* grants.c: the last step, which also names the roles that can read the result. */
+/* grants.c: restores the roles and permissions, and reports which roles can read the restored
+ * tables. It is the last step of a restore. */
 int co_fn grants_restore_roles(restore_plan *p);
 
-/* service_levels.c: precedes the roles. */
+/* service_levels.c: restores the service levels of a whole backup. Call it before
+ * grants_restore_roles. */
 int co_fn service_levels_restore(restore_plan *p);
 
 /* ---- between these files ---- */
@@ -41,7 +43,7 @@ typedef struct planner {
     const table *only;   /* the one table of the backup that is restored; NULL: all */
     const schema *after; /* for grants_plan: the schema after the last statement */
     role_set saved, current;
-    bool is_restricted;        /* permissions limit the requester */
+    bool is_restricted;        /* the requester is subject to permission checks */
     bool has_default_password; /* the role `cassandra` can log in with it */
     buf findings;              /* for the plan */
 } planner;
@@ -58,7 +60,7 @@ typedef struct routine {
     const char *signature, *definition, *returns; /* as text */
     const signature *as;
 } routine;
-/* The function or aggregate that a resource names. Zeros: the schema lacks it. */
+/* Finds the function or aggregate that a resource names. Returns zeros if the schema lacks it. */
 routine keyspaces_find_routine(const schema *s, const resource *on, arena *a);
 
 /* tables.c */
@@ -67,13 +69,16 @@ void co_fn tables_plan(planner *p, const restore_target *x);
 /* Whether a restore of the same table from the same backup and time has created this one. */
 bool table_is_restored_from(const restore_plan *p, const restore_target *x, const uuid *id);
 
-/* service_levels.c: after grants_begin. */
+/* service_levels.c: adds the statements for the service levels to the script. Call it after
+ * grants_begin. */
 void service_levels_plan(planner *p);
 
 /* grants.c */
 /* Reads `saved` and `current`, if the restore needs them, and checks who may restore roles. */
 int co_fn grants_begin(planner *p);
-/* Refuses a requester that is no superuser, if it or an owner of the target would gain access. */
+/* Refuses a requester that is not a superuser, if the requester or an owner of the target table
+ * would gain access to the rows of `source`. */
 int grants_check_source(planner *p, const table *source, bool keeps_name);
-/* The grants, and for a whole backup the roles. Returns how many roles it restores. */
+/* Adds the statements for the grants to the script, and for a whole backup those for the roles.
+ * Returns the number of roles that they restore. */
 unsigned grants_plan(planner *p);

@@ -10,9 +10,9 @@
 #include "storage/sstable/sstable.h"
 
 enum { STAGING_ATTEMPTS = 3, FILE_COST_BYTES = 256 << 10 };
-#define EASY_SHARE 0.8    /* of a node's room; space is tight if all copies take more */
-#define WITH_RESERVE 1.03 /* a node's reserve grows with its data */
-#define ONE_COPY 1.001    /* with rounding errors */
+#define EASY_SHARE 0.8    /* space is tight if all copies take more of a node's room */
+#define WITH_RESERVE 1.03 /* allows for the reserve, which grows with the data */
+#define ONE_COPY 1.001    /* one replica, allowing for rounding errors */
 
 /* An SSTable of the backup that belongs to one of the restored tables. */
 typedef struct source {
@@ -25,7 +25,7 @@ typedef struct source {
 
 typedef struct table_weight {
     double copies;      /* the average number of replicas that the backup has of a key */
-    unsigned n_derived; /* its indexes and views */
+    unsigned n_derived; /* the number of the table's indexes and views */
 } table_weight;
 
 typedef struct download {
@@ -41,11 +41,11 @@ typedef struct download {
     table_weight *weights; /* by target */
     double most_copies;
     double logged; /* the bytes of the replayed writes, for each node of this ring */
-    bytes answers; /* of all nodes to the last phase, one behind the other */
+    bytes answers; /* the answers of all nodes to the last phase, concatenated */
     /* From the last measurement. */
-    bool is_tight, may_lack_space; /* the second: for the replayed writes */
+    bool is_tight, may_lack_space; /* may_lack_space: the replayed writes may not fit */
     const char *shortage;          /* says which node lacks how much; NULL: the files fit */
-    uint64_t **costs; /* by node and file: the bytes that it takes until its round ends */
+    uint64_t **costs; /* by node and file: the bytes that the file takes until its round ends */
 } download;
 
 /* ---- the plan ---- */
@@ -68,7 +68,8 @@ static int largest_first(const void *a, const void *b)
     return (x < y) - (x > y);
 }
 
-/* A node then keeps the files of one replica, and of the others only what that one lacks. */
+/* Orders the sources by host, and then the largest first. A node then keeps the files of one
+ * replica, and of the other replicas only the rows that the first lacks. */
 static int by_host(const void *a, const void *b)
 {
     const backup_part *x = ((const source *)a)->part, *y = ((const source *)b)->part;
@@ -170,16 +171,17 @@ static int check_coverage(download *d)
 
 /* ---- space ---- */
 
-/* By the node's answer to the last phase. */
+/* Returns the bytes that a node can still stage, from its answer to the last phase. */
 static uint64_t room_of(const download *d, unsigned node)
 {
     const bytes answer = d->job->op.nodes[node].answer;
     return answer.n < sizeof(uint64_t) ? 0 : get_be64(answer.p + answer.n - sizeof(uint64_t));
 }
 
-/* Reads a node's answer to FETCH_MEASURE. An index or a view may be as large as its table, and the
- * logged writes may replace each other. So both can make space tight, but cause no refusal. */
-static void judge_space(download *d, unsigned node)
+/* Reads a node's answer to FETCH_MEASURE, and decides whether its space is tight or too small. An
+ * index or a view may be as large as its table, and the logged writes may replace each other. So
+ * both can make space tight, but cause no refusal. */
+static void assess_space(download *d, unsigned node)
 {
     const fetch_work *w = &d->work;
     backup_task *t = d->task;
@@ -211,8 +213,8 @@ static void judge_space(download *d, unsigned node)
                          task_size_text(t, (uint64_t)needed), task_size_text(t, room));
 }
 
-/* How many files, from the first on, the next round takes. It leaves half of each node's room
- * for the files that the node cuts or rewrites, and for its clients. */
+/* Returns how many files, starting at `first`, the next round takes. A round leaves half of each
+ * node's room for the files that the node cuts or rewrites, and for its clients. */
 static unsigned count_files(const download *d, unsigned first)
 {
     unsigned end = d->work.n_files;
@@ -224,7 +226,7 @@ static unsigned count_files(const download *d, unsigned first)
     return end - first;
 }
 
-/* How many of n segments the next round takes. */
+/* Returns how many of the n remaining log segments the next round takes. */
 static unsigned count_segments(const download *d, unsigned n)
 {
     const uint64_t segment_bytes = (uint64_t)d->task->node->config->commitlog_segment_size_bytes;
@@ -235,7 +237,8 @@ static unsigned count_segments(const download *d, unsigned n)
 
 /* ---- the phases ---- */
 
-/* Runs a phase for n files from the first on; FETCH_LOGS for such segments. */
+/* Runs a phase on all nodes for n files, starting at `first`. For FETCH_LOGS, these are log
+ * segments instead. */
 static int co_fn run_phase(download *d, fetch_phase phase, unsigned first, unsigned n)
 {
     buf encoded = {0}, args = {0}, answers = {0};
@@ -259,7 +262,8 @@ static int co_fn run_phase(download *d, fetch_phase phase, unsigned first, unsig
     return r;
 }
 
-/* Release 0.7.0 would report the files of format 4 as damaged. */
+/* Refuses a backup with SSTables of format 4 while a node runs 0.7.0, which would report them as
+ * damaged. */
 static int check_releases(download *d)
 {
     const endpoint *earlier = ring_find_earlier(d->job->op.ring, RELEASE_0_8);
@@ -283,11 +287,12 @@ static int co_fn measure(download *d)
     d->may_lack_space = false;
     d->shortage = NULL;
     for (unsigned i = 0; r == 0 && i < d->work.n_nodes; i++)
-        judge_space(d, i);
+        assess_space(d, i);
     return r;
 }
 
-/* Refuses a plan that does not fit. The order of the files changes what a node needs. */
+/* Plans the download, and refuses a plan that does not fit. If space is tight, it reorders the
+ * files and measures again, because their order changes what a node needs. */
 static int co_fn make_plan(download *d)
 {
     int r = measure(d);
@@ -339,7 +344,8 @@ static int co_fn try_files(download *d)
     return r < 0 ? r : d->contents.lost.n > n_lost;
 }
 
-/* A node's last segments come first, so that the writes which they replace are dropped. */
+/* Has the nodes download the log segments in rounds. A node's last segments come first, so that the
+ * writes which they replace are dropped. */
 static int co_fn fetch_logs(download *d)
 {
     int r = 0;

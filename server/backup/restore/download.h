@@ -3,9 +3,10 @@
  * The leader reads the parts, and gives each SSTable and each log segment to one node (fetch.h).
  * When an object turns out to be lost, it plans again without it.
  *
- * A node gets its ranges from every replica in the backup. If all these copies fit with ease, it
- * loads them as they are. Otherwise space is tight: it links the files that it still has, gets the
- * others in rounds, and after each round drops the rows that it now has twice.
+ * A node gets its ranges from every replica in the backup. If all these copies fit with space to
+ * spare, the node loads them as they are. Otherwise space is tight: the node links the files that
+ * it still has, gets the others in rounds, and after each round drops the rows that it now has
+ * twice.
  *
  * Thread: worker 0. Errors: in the job's task.
  */

@@ -35,7 +35,7 @@ typedef struct fetching {
     const char **peers; /* the address of each node; NULL: this one */
     unsigned *nodes; /* for each endpoint, its index in the work's nodes plus 1; 0: it has none */
     fetched_table *tables;
-    uint64_t staged_bytes; /* by earlier attempts */
+    uint64_t staged_bytes; /* what earlier attempts have staged */
 } fetching;
 
 /* ---- the work ---- */
@@ -143,7 +143,7 @@ static sharing sharing_of(backup_task *t, const fetching *f, const fetched_table
                      piece_path(t, p, ".whole"), piece_path(t, p, ".cut")};
 }
 
-/* Wants the keys that a node gets of a file. */
+/* Returns the table's staging options, limited to the ranges in `wanted` that a node owns. */
 static staging staging_for(const fetched_table *x, unsigned node, key_ranges wanted, arena *a)
 {
     key_ranges kept = key_ranges_common(x->ranges[node], wanted, a);
@@ -372,8 +372,8 @@ static piece own_piece(const fetching *f, const fetch_file *x, arena *a)
     return (piece){of->target, piece_number(object, x->wanted, of->ranges[f->self])};
 }
 
-/* Returns the path of the very SSTable that this node has uploaded, if a table or a snapshot still
- * has it, and if all of it is this node's piece. Otherwise NULL. */
+/* Returns the path of the local SSTable that this node has uploaded as x, if a table or a snapshot
+ * still has it, and all of it belongs to this node's piece. Returns NULL otherwise. */
 static const char *find_original(const fetching *f, const file_census *here, const fetch_file *x,
                                  const staging *s)
 {
@@ -389,7 +389,8 @@ static const char *find_original(const fetching *f, const file_census *here, con
     return is_piece ? path : NULL;
 }
 
-/* If the original is corrupt or gone, the object is downloaded like any other. */
+/* Stages a piece as a hard link to the local original. If the original is corrupt or gone, the
+ * object is downloaded like any other. */
 static void link_original(backup_task *t, const char *path, piece p)
 {
     file *f;
@@ -397,13 +398,16 @@ static void link_original(backup_task *t, const char *path, piece p)
         return;
     if (sstable_check_file(t->node->home, f, &t->effort->stop, &t->err) == 0 &&
         env_link(t->node->home, path, piece_path(t, p, "-Data.ldb"), NULL) == 0)
-        env_unlink(t->node->home, piece_path(t, p, ".kept"), NULL); /* it may be reduced */
+        /* The kept piece may have been reduced. */
+        env_unlink(t->node->home, piece_path(t, p, ".kept"), NULL);
     snapshot_note_link(t->node->storage);
     file_close(f);
 }
 
-/* A piece's size is estimated from the share of the file's tokens that it has. What an earlier
- * attempt has staged counts as free, except for its links to the originals. */
+/* Answers with the estimated size of each of this node's pieces, and whether its original is here.
+ * In FETCH_PREPARE it also links the originals. A size is estimated from the piece's share of the
+ * file's tokens. What an earlier attempt has staged counts as free, except for its links to the
+ * originals. */
 static int measure_pieces(backup_task *t, void *arg)
 {
     fetching *f = arg;
@@ -445,7 +449,8 @@ static int reduce_pieces(backup_task *t, void *arg)
     return r;
 }
 
-/* The slack includes the commit log, which the measurement makes yield to the staged files. */
+/* Returns the bytes that this node can still stage. The slack includes the commit log, which the
+ * measurement makes yield to the staged files. */
 static uint64_t measure_room(const fetching *f)
 {
     const space_figures *now = space_measure(f->task->node->storage);
@@ -524,7 +529,8 @@ static int place_keyspace(backup_task *t, const fetching *f, fetched_table *x)
     return result;
 }
 
-/* A task_fn. No suspension may precede it after restore_order_read has checked the ring. */
+/* A task_fn that computes each node's ranges and the write options for each target. The caller must
+ * not suspend between the ring check of restore_order_read and this call. */
 static int place_tables(backup_task *t, void *arg)
 {
     fetching *f = arg;

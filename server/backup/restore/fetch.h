@@ -5,8 +5,9 @@
 #pragma once
 #include "server/backup/restore/order.h"
 
-/* The numbers are part of the internode protocol. The answers of the first phase and of the last
- * two end with the node's room: the bytes that it can still stage. */
+/* The phases of STEP_FETCH. The numbers are part of the internode protocol. The answers to
+ * FETCH_PREPARE, FETCH_MEASURE and FETCH_REDUCE end with the node's room: the bytes that it can
+ * still stage. */
 typedef enum fetch_phase {
     FETCH_PREPARE, /* sets aside earlier attempts' pieces; if space is tight, links the originals */
     FETCH_FILES,   /* answers with the index and the fault of each file that is lost */
@@ -34,5 +35,6 @@ typedef struct fetch_work {
 
 void fetch_work_encode(const fetch_work *w, buf *out);
 
-/* How many values of key_head an SSTable may share with the ranges; 0: it is outside them. */
+/* Returns how many values of key_head lie both in an SSTable's key span and in the ranges; 0 if
+ * they do not overlap. */
 double part_file_overlap(const part_file *f, key_ranges r);

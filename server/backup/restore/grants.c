@@ -18,12 +18,12 @@
 
 #define UNFINISHED "unfinished restore"
 
-/* What this cluster has under the name of a role or a resource of the backup. */
+/* How this cluster's role or resource relates to the backup's of the same name. */
 typedef enum origin {
     MISSING,
     DOUBTFUL,
-    COPIED,   /* not the backup's own, but made from it */
-    LASTING,  /* the backup's own, which was never dropped */
+    COPIED,   /* not the object that was backed up, but made from it */
+    LASTING,  /* the object that was backed up; it was never dropped */
     RESTORED, /* this restore brings it back */
 } origin;
 
@@ -72,7 +72,8 @@ static bool is_restored(const planner *p, const char *name)
              (strcmp(here->hash, saved->hash) != 0 || !saved->login || !saved->superuser)));
 }
 
-/* Before the restore. A hash is salted, so only a copy of a role has the same one. */
+/* Returns the origin of a role before the restore. A password hash is salted, so only a copy of a
+ * role has the same hash. */
 static origin present_role(const planner *p, const char *name)
 {
     const saved_role *saved = role_set_role(&p->saved, name);
@@ -89,7 +90,7 @@ static origin role_origin(const planner *p, const char *name)
     return is_restored(p, name) ? RESTORED : present_role(p, name);
 }
 
-/* As the restore leaves it. */
+/* Whether a role is a superuser after the restore. */
 static bool is_superuser(const planner *p, const char *name)
 {
     const saved_role *r = role_set_role(is_restored(p, name) ? &p->saved : &p->current, name);
@@ -114,7 +115,8 @@ static table_list tables_in(const schema *s, const resource *on, arena *a)
     return (table_list){.n = *t != NULL, .p = t};
 }
 
-/* Only tables have ids, so a keyspace has lasted if one of its tables has. */
+/* Whether a table or keyspace of the schema `from` still exists in `to`. Only tables have ids, so a
+ * keyspace has lasted if one of its tables has. */
 static bool has_lasted(const schema *from, const schema *to, const resource *on, arena *a)
 {
     const table_list tables = tables_in(from, on, a);
@@ -135,7 +137,8 @@ static bool exists_in(const schema *s, const resource *on, arena *a)
 static origin resource_origin(const planner *p, const resource *on)
 {
     const restore_plan *plan = p->plan;
-    if (on->root == ON_ROLES && on->name) /* a role that stays does not join one that returns */
+    /* An unchanged role does not become a member of a restored one. */
+    if (on->root == ON_ROLES && on->name)
         return is_restored(p, on->name) ? COPIED : present_role(p, on->name);
     if (!on->keyspace || keyspace_is_system(on->keyspace))
         return LASTING;
@@ -145,7 +148,7 @@ static origin resource_origin(const planner *p, const resource *on)
     if (plan->roles_ms < plan->job->order.at_ms &&
         !has_lasted(plan->at_backup, plan->source, on, p->arena))
         return DOUBTFUL;
-    /* An interrupted run may have created it, or else dropped it and kept its grants. */
+    /* An interrupted run may have created the resource, or else dropped it and kept its grants. */
     const bool was_replaced = plan->resumes && plan->order.mode == RESTORE_REPLACE;
     if (!exists_in(plan->before, on, p->arena))
         return was_replaced ? COPIED : RESTORED;
@@ -163,7 +166,8 @@ static origin resource_origin(const planner *p, const resource *on)
 
 /* ---- who can read a table ---- */
 
-/* The names of the roles that have a permission by one of these grants, and of their members. */
+/* Returns the names of the roles that have a permission on the resource through `grants`, and the
+ * names of their members. */
 static map find_holders(const planner *p, const role_set *grants, permission wanted,
                         const resource *on)
 {
@@ -203,8 +207,9 @@ static void name_readers(planner *p, const restore_target *x)
                x->name, buf_finish_str(&names, p->arena));
 }
 
-/* The narrowest resource that has lasted. A role that creates a table or a keyspace gets all
- * permissions on it, so those on one that only has the same name prove nothing. */
+/* Returns the narrowest resource at or above `on` that has lasted since the backup. A role that
+ * creates a table or a keyspace gets all permissions on it, so permissions on one that only has the
+ * same name prove nothing. */
 static resource lasting_resource(const planner *p, const resource *on, bytes requester)
 {
     const resource tables = {ON_DATA, on->keyspace, ALL_TABLES}, all = {ON_DATA};
@@ -217,9 +222,9 @@ static resource lasting_resource(const planner *p, const resource *on, bytes req
                : all;
 }
 
-/* The requester, and with `has_owners` each owner of the target, must have the permission on what
- * has lasted, or have had it in the backup. The latter does not count for a point in time, which
- * the requester could set to a moment before a REVOKE. */
+/* Checks that the requester, and with has_owners each owner of the target, has the permission on
+ * the lasting resource, or had it in the backup. The backup's permissions do not count for a point
+ * in time, which the requester could set to a moment before a REVOKE. */
 static int check_access(planner *p, permission needed, const resource *on, bool has_owners)
 {
     job *j = p->plan->job;
@@ -261,7 +266,8 @@ int grants_check_source(planner *p, const table *source, bool keeps_name)
 
 /* ---- granting and revoking ---- */
 
-/* What a fact is about. A membership is about the granted role, and an identity about no role. */
+/* Finds the resource that a fact is about: for a membership the granted role, and for an identity
+ * no particular role. Returns false for a CIDR group or a malformed resource. */
 static bool parse_object(const planner *p, const role_fact *f, resource *ret)
 {
     *ret = (resource){ON_ROLES, .name = f->kind == FACT_MEMBERSHIP ? f->object : NULL};
@@ -269,7 +275,7 @@ static bool parse_object(const planner *p, const role_fact *f, resource *ret)
                                        : f->kind != FACT_CIDR_GROUP;
 }
 
-/* As GRANT names it. NULL: the schema lacks the function. */
+/* Formats a resource as GRANT names it. Returns NULL for a function that the schema lacks. */
 static const char *resource_cql(const planner *p, const resource *on)
 {
     static const char *const nouns[] = {[ON_DATA] = "KEYSPACE",
@@ -311,8 +317,8 @@ static const char *statement_of(const planner *p, const role_fact *f, const reso
     return arena_printf(p->arena, grants ? "GRANT %s TO %s;" : "REVOKE %s FROM %s;", what, role);
 }
 
-/* A fact in the words of a note. */
-static const char *describe(const planner *p, const role_fact *f, const resource *on)
+/* Describes a fact for a note to the operator. */
+static const char *describe_fact(const planner *p, const role_fact *f, const resource *on)
 {
     if (f->kind == FACT_PERMISSIONS)
         return arena_printf(p->arena, "%s on %s for role %s", permission_names(f->mask, p->arena),
@@ -323,7 +329,8 @@ static const char *describe(const planner *p, const role_fact *f, const resource
                         f->role, f->object);
 }
 
-/* Plans the statement, and applies it to p->current. */
+/* Adds the statement that grants or revokes a fact to the script, and applies the change to
+ * p->current. */
 static void change_fact(planner *p, const role_fact *f, const resource *on, bool grants)
 {
     const char *text = statement_of(p, f, on, grants);
@@ -341,7 +348,8 @@ static unsigned mask_in(const role_set *all, const role_fact *like)
     return f ? f->mask : 0;
 }
 
-/* For a membership, the role's own row decides; role_members is only an index. */
+/* Returns the mask that the backup has for a fact. For a membership, the role's own row decides;
+ * role_members is only an index. */
 static unsigned saved_mask(const planner *p, const role_fact *f)
 {
     const unsigned mask = mask_in(&p->saved, f);
@@ -361,9 +369,10 @@ static bool is_selected(const planner *p, const resource *on)
            (!o->table || !is_table(on) || !strcmp(on->name, o->table));
 }
 
-/* Whether a fact would add to the role's grants on the parents of the resource. Superusers have
- * grants on all that they created, and need none of them. */
-static bool is_missed(const planner *p, role_fact f, const resource *on)
+/* Whether leaving out a fact is worth a note, because it would add to the role's grants on the
+ * parents of the resource. Superusers have grants on all that they created, and need none of
+ * them. */
+static bool is_worth_reporting(const planner *p, role_fact f, const resource *on)
 {
     const saved_role *saved = role_set_role(&p->saved, f.role);
     if (role_origin(p, f.role) == MISSING)
@@ -387,8 +396,9 @@ static bool is_bound(const planner *p, const char *identity)
     return false;
 }
 
-/* DROP IDENTITY may have ended a person's or a program's access since the backup. A role that is
- * new to another cluster has had no access there. */
+/* Warns that an identity is bound to its role again, because DROP IDENTITY may have ended a
+ * person's or a program's access since the backup. A role that is new to another cluster has had no
+ * access there, and gets no warning. */
 static void warn_of_identity(planner *p, const role_fact *f)
 {
     if ((p->plan->is_own || role_set_role(&p->current, f->role)) && !is_bound(p, f->object))
@@ -396,7 +406,8 @@ static void warn_of_identity(planner *p, const role_fact *f)
                    f->object, f->role);
 }
 
-/* Applies the rule at the top of this file. The statements for the operator go to `offered`. */
+/* Restores a fact of the backup, or leaves it out, by the rule at the top of this file. The
+ * statements that are left to the operator go to `offered`. */
 static void add_fact(planner *p, role_fact f, restore_script *offered)
 {
     resource on;
@@ -412,14 +423,15 @@ static void add_fact(planner *p, role_fact f, restore_script *offered)
         change_fact(p, &f, &on, true);
         return;
     }
-    if (least == LASTING || (least == MISSING && most != RESTORED) || !is_missed(p, f, &on))
+    if (least == LASTING || (least == MISSING && most != RESTORED) ||
+        !is_worth_reporting(p, f, &on))
         return;
     const char *const reasons[][2] = {
         [MISSING] = {"the resource does not exist", "the role does not exist"},
         [DOUBTFUL] = {"this cluster may have another resource of that name",
                       "this cluster may have another role of that name"},
         [COPIED] = {"it may have been revoked", "it may have been revoked"}};
-    script_add(p->script, SCRIPT_NOTE, "Left out: %s, because %s", describe(p, &f, &on),
+    script_add(p->script, SCRIPT_NOTE, "Left out: %s, because %s", describe_fact(p, &f, &on),
                reasons[least][role == least || on.root == ON_ROLES]);
     const char *text = least == MISSING ? NULL : statement_of(p, &f, &on, true);
     if (text)
@@ -448,8 +460,9 @@ static bool is_promoted(const planner *p, const char *name)
     return gains;
 }
 
-/* The members of such a role, and the roles that may alter or grant it, lose that, as if it was
- * dropped. Superusers gain nothing, and the requester must remain one. */
+/* Revokes the memberships in each promoted role (is_promoted), and the permissions on it, as if the
+ * role had been dropped. Superusers keep theirs, because they gain nothing. So does the requester,
+ * who must remain a superuser. */
 static void detach_promoted(planner *p)
 {
     const char *requester = p->plan->job->requester;
@@ -467,8 +480,8 @@ static void detach_promoted(planner *p)
     }
 }
 
-/* Takes from the restored roles what the backup lacks. The requester may be a superuser through a
- * membership, so those of existing roles go last. */
+/* Revokes from the restored roles what the backup lacks. The requester may be a superuser through a
+ * membership, so the memberships of existing roles are revoked only in the `last` call. */
 static void remove_facts(planner *p, bool last)
 {
     for (unsigned i = 0; i < p->current.n_facts; i++) {
@@ -481,7 +494,7 @@ static void remove_facts(planner *p, bool last)
             continue;
         if (f.kind != FACT_PERMISSIONS || !is_superuser(p, f.role))
             script_add(p->script, SCRIPT_NOTE, "Removed: %s, which the backup lacks",
-                       describe(p, &f, &on));
+                       describe_fact(p, &f, &on));
         change_fact(p, &f, &on, false);
     }
 }
@@ -619,7 +632,7 @@ static void alter_roles(planner *p)
             }
 }
 
-/* Says who can read the result. */
+/* Adds notes on which roles can read the restored tables. */
 static void describe_access(planner *p)
 {
     const job *j = p->plan->job;
@@ -668,7 +681,8 @@ unsigned grants_plan(planner *p)
     return restored;
 }
 
-/* The node restores the roles for a superuser, whose own role may be among those that change. */
+/* For a superuser, the statements run with the node's rights, because the requester's own role may
+ * be among those that change. */
 int co_fn grants_restore_roles(restore_plan *plan)
 {
     job *j = plan->job;

@@ -94,7 +94,7 @@ static int co_fn check_targets(restore_plan *p, restore_scripts *ret)
     return counters_check(p);
 }
 
-/* Release 0.7.0 keeps the mark of a closed table, but ignores it. */
+/* Warns if a node runs release 0.7.0, which keeps the mark of a closed table, but ignores it. */
 static void warn_of_earlier_release(const restore_plan *p)
 {
     const endpoint *earlier = ring_find_earlier(p->job->op.ring, RELEASE_0_8);
@@ -144,8 +144,8 @@ static void print_plan(restore_plan *p, const restore_scripts *all)
 
 /* ---- the changes ---- */
 
-/* Release 0.7.0 does not repair the views of a merged table, but builds them again, which only adds
- * rows. So with such a node, they must start empty. */
+/* Truncates the views of merged tables if a node runs release 0.7.0. That release does not repair
+ * such views, but builds them again, which only adds rows. */
 static int co_fn empty_merged_views(restore_plan *p)
 {
     if (!ring_find_earlier(p->job->op.ring, RELEASE_0_8))
@@ -180,7 +180,8 @@ static int co_fn apply(restore_plan *p, const restore_scripts *all)
     return run_step(p, STEP_CLEAN);
 }
 
-/* The last step of a restore without tables only removes the files and the mark. */
+/* Abandons an interrupted restore. It runs STEP_CLEAN without tables, which only removes the staged
+ * files and the mark. */
 int co_fn lead_abandonment(job *j)
 {
     buf args = {0};
@@ -196,7 +197,7 @@ int co_fn lead_abandonment(job *j)
     return r;
 }
 
-/* What a failure leaves. */
+/* Tells the operator what a failed restore has left, and how to continue. */
 static const char *describe_aftermath(const restore_plan *p, bool changed)
 {
     if (p->has_opened && p->order.mode == RESTORE_REPLACE)

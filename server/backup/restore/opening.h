@@ -6,7 +6,8 @@
 #pragma once
 #include "server/backup/restore/order.h"
 
-/* The command that repeats this restore. The error of a closed table names it. */
+/* Returns the command that resumes this restore, for the error that clients get from a closed
+ * table. */
 const char *opening_command(const job *j, arena *a);
 /* Opens all targets that are closed on this node, in one schema change. Every node must have
  * finished STEP_BUILD. */

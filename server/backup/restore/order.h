@@ -17,8 +17,9 @@ typedef struct restore_target {
     const char *keyspace, *name;
     options replication, compression;
     bool had_rows, is_transactional;
-    bool is_closed; /* on the leader: an interrupted restore has left it so (opening.h) */
-    bool is_whole;  /* the backup has all its ranges. A leader on 0.7.0 does not say so */
+    /* On the leader: an interrupted restore has left the table closed (opening.h). */
+    bool is_closed;
+    bool is_whole; /* the backup has all the table's ranges; false if the leader runs 0.7.0 */
     /* On a node, from restore_order_read. */
     uuid folder;           /* a hash of its restore_origin and the tight_plan */
     const char *directory; /* of the staged SSTables */
@@ -34,8 +35,8 @@ typedef struct restore_order {
     restore_target *targets;
     bytes fetch;    /* of STEP_FETCH: a fetch_work */
     bytes findings; /* of STEP_BEGIN: for each target, its source's id and a begun_table */
-    /* Not 0: space is tight (download.h). Staged files then depend on each other, so this hash of
-     * the plan gives them folders of their own. */
+    /* A hash of the download plan if space is tight (download.h), and otherwise 0. With tight
+     * space, staged files depend on each other, so each plan has its own folders. */
     uint64_t tight_plan;
     const char *command; /* see opening_command; empty: the leader runs 0.7.0 */
 } restore_order;

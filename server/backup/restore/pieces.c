@@ -100,23 +100,24 @@ int pieces_check(backup_task *t, const restore_target *x)
 
 /* A piece from the logs gets a higher number, which marks it as reduced. After ERR_CORRUPT, the
  * check deletes the corrupt pieces, so that the next attempt stages them again. */
-int pieces_reduce(backup_task *t, const restore_target *x, const staging *s, piece_numbers *numbers)
+int pieces_reduce(backup_task *t, const restore_target *target, const staging *s,
+                  piece_numbers *numbers)
 {
     directory_entries all;
-    piece p = {x};
-    int r = directory_read(t->node->home, x->directory, &t->arena, &all, &t->err);
+    piece p = {target};
+    int r = directory_read(t->node->home, target->directory, &t->arena, &all, &t->err);
     for (unsigned i = 0; r == 0 && i < all.n; i++) {
         if (!sstable_name_parse(all.names[i], &p.number) || p.number / FIRST_LOG_NUMBER != 1)
             continue;
-        const piece reduced = {x, p.number + FIRST_LOG_NUMBER};
+        const piece reduced = {target, p.number + FIRST_LOG_NUMBER};
         vec_push(numbers, reduced.number);
         r = env_rename(t->node->home, piece_path(t, p, LOADED), piece_path(t, reduced, LOADED),
                        &t->err);
     }
     if (r == 0 && numbers->n)
-        r = staging_reduce(s, x->directory, numbers->p, numbers->n, &t->err);
+        r = staging_reduce(s, target->directory, numbers->p, numbers->n, &t->err);
     if (r == ERR_CORRUPT)
-        pieces_check(t, x);
+        pieces_check(t, target);
     return r;
 }
 

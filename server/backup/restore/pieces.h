@@ -32,16 +32,18 @@ int pieces_set_aside(backup_task *t, const restore_target *x);
 /* Syncs the pieces that will be loaded, and checks their blocks. Deletes the corrupt ones, and
  * returns their number; t->err describes the last. */
 int pieces_check(backup_task *t, const restore_target *x);
-/* Runs staging_reduce for these pieces, and for the new ones from the commit logs. */
+/* Drops from these pieces, and from the new ones made of commit logs, the rows that other pieces
+ * have too (staging_reduce). */
 typedef vec(uint64_t) piece_numbers;
-int pieces_reduce(backup_task *t, const restore_target *x, const staging *s,
+int pieces_reduce(backup_task *t, const restore_target *target, const staging *s,
                   piece_numbers *numbers);
-/* Deletes all staged files if the restore has run out of space. That waits for the end of the
- * claim, because it fails the transfers under way, whose errors would hide the cause. */
+/* Deletes all staged files if the restore has run out of space. Call it at the end of the claim: an
+ * earlier deletion would fail the running transfers, whose errors would hide the cause. */
 void co_fn pieces_end_claim(node *n);
 
 /* In the functions below, a NULL peer means this node. */
-/* Returns 1 if the node has the piece, which it will then load. */
+/* Asks a node to reuse a piece from an earlier attempt. Returns 1 if the node has the piece, which
+ * it will then load. */
 int co_fn piece_reuse(backup_task *t, const char *peer, piece p);
 /* Delivers the piece in a file, which may be empty, to the peer. If the peer is this node, it takes
  * over the file itself. */

@@ -28,7 +28,7 @@ typedef struct restore_plan {
     int64_t roles_ms; /* the time of saved.roles: from the backup's up to the point in time */
     /* References to the schema at the time of the backup, and at the point in time. */
     schema *at_backup, *source;
-    schema *before; /* a reference to this cluster's, before the first statement */
+    schema *before; /* a reference to this cluster's schema before the first statement */
     unsigned n_keyspaces;
     planned_keyspace *keyspaces;
     restore_order order;

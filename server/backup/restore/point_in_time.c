@@ -130,7 +130,8 @@ static bool has_doubtful_time(const log_survey *s, const table_event *e)
     return log_status_clock_gap(&cluster_log_find(&s->logs, &e->host)->status, e->time_us / 1000);
 }
 
-/* A later truncation makes the logs complete again. */
+/* Fails if SSTables were imported into the table, because the commit logs lack their rows. A later
+ * truncation makes the logs complete again. */
 static int check_unlogged(backup_task *t, const replay_plan *p, const table *source)
 {
     int64_t imported_us = replay_last_event_us(p, &source->id, false);
@@ -142,8 +143,9 @@ static int check_unlogged(backup_task *t, const replay_plan *p, const table *sou
                    source->keyspace, source->name, time_text(imported_us / 1000, &t->arena));
 }
 
-/* Such rows in a table that the backup lacks, like a restored copy, must not keep the others from
- * being restored. The table stays in the plan if the command asks for it or its new keyspace. */
+/* Leaves out the tables that are newer than the backup and got imported rows, such as a restored
+ * copy, so that the other tables can be restored. A table stays in the plan if the command asks for
+ * it or its new keyspace. */
 static void leave_out_unlogged(restore_plan *p)
 {
     job *j = p->job;
@@ -262,7 +264,8 @@ int co_fn point_in_time_plan(restore_plan *p, log_survey *s)
     must(s->plan == &p->order.replay);
     must(j->order.at_ms >= p->manifest.frozen_ms); /* restore_choose_backup has checked it */
     leave_out_unlogged(p);
-    const table *definitions = find_changed(p, "system_schema"); /* that concerns every table */
+    /* An unlogged change of system_schema concerns every table. */
+    const table *definitions = find_changed(p, "system_schema");
     int r = waive(j, check_logs(p, s, find_tolerance(p, s)));
     if (r == 0 && definitions)
         r = waive(j, check_unlogged(&j->task, s->plan, definitions));

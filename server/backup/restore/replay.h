@@ -32,7 +32,7 @@ typedef struct replay_plan {
     unsigned n_segments, n_events;
     replay_segment *segments;
     table_event *events; /* the last of each kind, table and host */
-    map bytes; /* on the leader: from a table's id to the size of its writes, a uint64_t */
+    map bytes; /* on the leader: maps a table's id to the size of its writes, a uint64_t */
 } replay_plan;
 
 /* Downloads a segment, and calls fn for each mutation that the restore applies to one of its

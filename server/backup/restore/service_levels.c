@@ -13,7 +13,8 @@ static const char *quote(const planner *p, const char *name)
     return text_quote(p->arena, name, '\'');
 }
 
-/* A refusal, as at the limit on the number of levels, does not end the restore. */
+/* Adds the statement that creates or alters a service level. If it is refused, as at the limit on
+ * the number of levels, the restore continues. */
 static void plan_level(planner *p, const service_level *saved)
 {
     const service_level *here = levels_find(&p->current.levels, saved->name);
@@ -28,7 +29,8 @@ static void plan_level(planner *p, const service_level *saved)
                quote(p, saved->name), buf_finish_str(&options, p->arena));
 }
 
-/* A cluster that has dropped the default role does not get it back. */
+/* Whether a role gets the service level that it has in the backup. A cluster that has dropped the
+ * default role does not get that role back. */
 static bool takes_saved_level(const planner *p, const char *role)
 {
     const saved_role *here = role_set_role(&p->current, role);

@@ -22,7 +22,8 @@ typedef struct surveyed_host {
     unsigned first, end;
     /* Its last Paxos checkpoint well before the point in time: no older ballot was open then. */
     int64_t checkpoint_ms, checkpoint_ballot_us;
-    int64_t since_us; /* for decisions_find: no older ballot was open on it; INT64_MAX: none was */
+    /* For decisions_find: no older ballot was open on this host; INT64_MAX: no ballot was open. */
+    int64_t since_us;
 } surveyed_host;
 
 /* All settings that a keyspace was given. */
@@ -34,8 +35,8 @@ typedef struct keyspace_history {
 /* A write to system_auth that has passed mutation_check. */
 typedef struct role_change {
     int64_t logged_ms;
-    /* It precedes the backup, and a later write may be in an object that the survey does not read,
-     * because each worker has its own segments. */
+    /* The write precedes the backup, and a later write may be in an object that the survey does not
+     * read, because each worker has its own segments. */
     bool may_lack_successor;
     mutation m;
 } role_change;

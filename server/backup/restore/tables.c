@@ -62,8 +62,9 @@ bool table_is_restored_from(const restore_plan *p, const restore_target *x, cons
     return get_be32(id->b + MARK_AT + 1) == origin_of(p, x);
 }
 
-/* Whether an interrupted run has created it, so that it may lack its later parts. Release 0.7.0
- * does not close its tables, so there the id says that the run created it where no table was. */
+/* Whether an interrupted run has created the table, so that it may lack its later parts. Release
+ * 0.7.0 does not close its tables, so there the id shows that the run created the table where none
+ * was. */
 static bool is_unfinished(const planner *p, const restore_target *x, const table *t)
 {
     return t->restore.command || (p->plan->resumes && table_is_restored_from(p->plan, x, &t->id) &&
@@ -169,8 +170,9 @@ static bool has_had_rows(const planner *p, const restore_target *x, const table 
     return uuid_eq(t->id, x->source) || table_is_restored_from(p->plan, x, &t->id);
 }
 
-/* The mask that a present table passes on. Unless it is the backup's table, a different mask may
- * show more than the backup's, so the column gets one that shows nothing. */
+/* Returns the mask that a column inherits from the existing table t. Unless t is the backup's
+ * table, a different mask may show more than the backup's, so the column gets one that shows
+ * nothing. */
 static const char *mask_from(const planner *p, const restore_target *x, const table *t,
                              const column *c)
 {
@@ -375,7 +377,7 @@ static void co_fn plan_view_drop(planner *p, const restore_target *x, const tabl
                    "Materialized view %s is dropped, because the backup lacks it", name);
 }
 
-/* Names what a table has beyond the backup's table that replaces it. */
+/* Adds notes on what the table t loses when the backup's table replaces it. */
 static void note_losses(planner *p, const table *source, const table *t)
 {
     const char *name = arena_printf(p->arena, "%s.%s", t->keyspace, t->name);

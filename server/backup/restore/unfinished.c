@@ -24,7 +24,7 @@ void unfinished_free(unfinished *u)
 
 /* ---- the record ---- */
 
-static void remember(node *n, bytes record)
+static void cache_record(node *n, bytes record)
 {
     buf *kept = &n->backups->unfinished->record;
     kept->n = 0;
@@ -55,7 +55,7 @@ static void do_file_work(void *arg)
     w->result = w->fn(w->task, w->arg);
 }
 
-/* Unlike task_run, it does not depend on the destination. */
+/* Runs fn on a pool thread. Unlike task_run, it does not need the destination. */
 static int co_fn run_locally(backup_task *t, task_fn *fn, void *arg)
 {
     file_work w = {t, fn, arg};
@@ -70,7 +70,7 @@ void co_fn unfinished_load(node *n)
     task_init(&t, n, NULL);
     const int r = run_locally(&t, read_record, &record);
     if (r == 0)
-        remember(n, record);
+        cache_record(n, record);
     else if (r != ERR_NOT_FOUND)
         log_error(n->home->log, "Cannot read the record of an interrupted restore: %s", t.err.text);
     task_done(&t);
@@ -84,11 +84,12 @@ static int co_fn store(backup_task *t, const restore_order *o, bytes closed)
     bytes record = buf_finish(&out, &t->arena);
     const int r = run_locally(t, write_record, &record);
     if (r == 0)
-        remember(t->node, record);
+        cache_record(t->node, record);
     return r;
 }
 
-/* It lists no tables, so the drops of a resumed --replace do not count as giving up. */
+/* The record lists no tables yet, so the drops of a resumed --replace do not count as abandoning
+ * the restore. */
 int co_fn unfinished_note_begin(backup_task *t, const restore_order *o)
 {
     return store(t, o, BYTES_EMPTY);
@@ -158,12 +159,13 @@ interruption unfinished_find_interruption(node *n, arena *a)
     const table_counts counts = count_tables(n);
     reader in = reader_of(buf_view(&n->backups->unfinished->record));
     return (interruption){is_given_up(counts) ? NULL : arena_str(a, rd_vbytes(&in)),
-                          counts.open > 0}; /* they all open at once */
+                          counts.open > 0}; /* all tables open at once */
 }
 
 /* ---- removal ---- */
 
-/* The record goes last, so that whatever a crash leaves is still known. */
+/* Deletes the staged files, the mark and the record. The record goes last, so that whatever a crash
+ * leaves is still known. */
 static int remove_files(backup_task *t, void *unused)
 {
     env *e = t->node->home;

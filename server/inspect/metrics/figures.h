@@ -27,11 +27,11 @@ typedef struct node_figures {
     cache_figures keys, rows, blocks;
     messaging_stats messages;
     uint64_t resident_bytes, file_cache_bytes;
-    uint64_t client_memory_bytes, replica_memory_bytes; /* that requests hold */
-    unsigned waiting_for_memory;                        /* requests of clients */
+    uint64_t client_memory_bytes, replica_memory_bytes; /* the memory that requests hold */
+    unsigned waiting_for_memory; /* the number of client requests that wait */
     disk_figures data_disk, commitlog_disk;
     machine_figures machine;
-    network_figures network; /* left to a caller that knows the interface */
+    network_figures network; /* set by a caller that knows the interface, not by node_get_figures */
 } node_figures;
 void node_get_figures(node *n, node_figures *ret);
 

@@ -2,8 +2,8 @@
 
 #include "cql/auth/levels.h"
 
-/* Otherwise only the requests of clients renew the node's copy of the levels, so a node without any
- * would show a dropped level for good. A node that knows no level reads nothing. */
+/* Without the refresh here, only client requests would renew the node's copy of the levels, so an
+ * idle node would show a dropped level forever. A node that knows no level reads nothing. */
 unsigned co_fn node_list_levels(node *n, env *e, arena *a,
                                 share_usage ret[static 1 + SHARE_LEVELS_MAX])
 {

@@ -6,6 +6,7 @@
 #include "coordinator/cluster/shares.h"
 #include "server/core/node.h"
 
-/* shares_list_usage for the current levels. It waits only briefly if they cannot be read. */
+/* Refreshes the node's copy of the service levels, and then calls shares_list_usage. It waits only
+ * briefly if the levels cannot be read. */
 unsigned co_fn node_list_levels(node *n, env *e, arena *a,
                                 share_usage ret[static 1 + SHARE_LEVELS_MAX]);

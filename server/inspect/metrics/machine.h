@@ -34,6 +34,6 @@ void disk_get_figures(const char *directory, disk_figures *ret);
 
 typedef struct network_figures {
     bool is_known;
-    uint64_t received_bytes, sent_bytes; /* by all programs, since the interface exists */
+    uint64_t received_bytes, sent_bytes; /* by all programs, since the interface was created */
 } network_figures;
 void network_get_figures(const char *interface, network_figures *ret);

@@ -82,8 +82,8 @@ static void put_source(buf *out, const char *client)
     buf_printf(out, ",\"port\":%ld", strtol(colon + 1, NULL, 10));
 }
 
-/* A client may send a JSON Web Token as its name by mistake. It is useless without its signature.
- */
+/* Returns the user name to record. A client may send a JSON Web Token as its name by mistake, so
+ * this cuts off the signature, without which the token is useless. */
 static bytes user_to_record(const audit_entry *e)
 {
     const bool is_token = e->type == AUDIT_LOGIN_ERROR && memmem(e->user.p, e->user.n, ".eyJ", 4);

@@ -84,7 +84,7 @@ typedef struct audit_entry {
     const char *protocol; /* "native", "thrift" or "http" */
     const char *client;   /* "ip:port" */
     bytes user;
-    const char *identity; /* of a login, by which the client became the user */
+    const char *identity; /* for a login: the external identity that the client has proven */
     const uuid *batch;
     bytes keyspace, scope;
     const char *operation;

@@ -16,7 +16,8 @@ void thrift_send_error(thrift_session *s, const thrift_call *call, const err_inf
     thrift_encode_error(out, call, e);
     thrift_end(s, out, at);
     const client_error kind = client_error_of(e->code);
-    if (kind >= CLIENT_ERROR_INVALID || !stream_is_broken(s->stream)) /* else it failed nobody */
+    /* The error of a client that has left is counted only if its request is the cause. */
+    if (kind >= CLIENT_ERROR_INVALID || !stream_is_broken(s->stream))
         tally_add(&s->worker->stats.client_errors[kind], 1);
 }
 

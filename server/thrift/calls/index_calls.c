@@ -81,7 +81,7 @@ typedef struct indexed_read {
     size_t rejected; /* keys from the index whose rows did not match */
 } indexed_read;
 
-/* Returns NULL if no index answers the expression. */
+/* Returns the index that answers the expression, or NULL. */
 static const index_def *find_index(const indexed_read *g, const thrift_index_expression *e)
 {
     const table *t = g->target->layout.table;

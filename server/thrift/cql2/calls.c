@@ -101,7 +101,8 @@ static const struct kind {
     [CQL2_ALTER_TABLE] = {declare_alter_table, cql2_alter_table},
 };
 
-/* For a statement that reads or writes rows. Its needs name the keyspaces. */
+/* Applies the service level and the timeout to a statement that reads or writes rows. Its needs
+ * name the keyspaces. */
 static int co_fn limit_statement(cql2_run *q, const needs *all)
 {
     int r = 0;

@@ -1,4 +1,5 @@
-/* certificates.c: from the expiring certificates that the nodes report to reasons of the verdict.
+/* certificates.c: turns the expiring certificates that the nodes report into reasons of the
+ * verdict.
  *
  * Nodes usually get their certificates together, so one reason covers many of them. */
 #include <stdlib.h>
@@ -25,7 +26,7 @@ static int by_expiry(const void *left, const void *right)
     return strcmp(a->node, b->node);
 }
 
-static expiring gather(const findings *f, bool are_expired, bool are_trusted)
+static expiring collect_expiring(const findings *f, bool are_expired, bool are_trusted)
 {
     expiring found = {0};
     for (unsigned i = 0; i < f->symptoms.n; i++) {
@@ -54,8 +55,9 @@ static json_t *list_nodes(const findings *f, const expiring *x)
     return nodes;
 }
 
-/* A certificate that several nodes or stores share is named once. */
-static const char *word_evidence(arena *a, const expiring *x, bool are_expired)
+/* Returns the evidence that names the certificates. A certificate that several nodes or stores
+ * share is named once. */
+static const char *format_evidence(arena *a, const expiring *x, bool are_expired)
 {
     map seen = {.arena = a};
     unsigned n = 0;
@@ -76,10 +78,10 @@ static const char *word_evidence(arena *a, const expiring *x, bool are_expired)
     return buf_finish_str(&text, a);
 }
 
-static void find(const findings *f, bool are_expired, bool are_trusted)
+static void report_expiring(const findings *f, bool are_expired, bool are_trusted)
 {
     arena *a = &f->q->arena;
-    const expiring x = gather(f, are_expired, are_trusted);
+    const expiring x = collect_expiring(f, are_expired, are_trusted);
     if (!x.n)
         return;
     uint64_t stage = EXPIRY_NEAR;
@@ -89,7 +91,7 @@ static void find(const findings *f, bool are_expired, bool are_trusted)
     const char *text =
         arena_printf(a, "A %scertificate %s on %s.", are_trusted ? "trusted " : "",
                      are_expired ? "has expired" : "expires soon", nodes_text(a, nodes));
-    const char *evidence = word_evidence(a, &x, are_expired);
+    const char *evidence = format_evidence(a, &x, are_expired);
     const char *advice =
         are_trusted ? "Add its successor to the truststores, replace the certificates that it has "
                       "issued, and then remove it. Run nodetool reloadssl after each change."
@@ -104,8 +106,8 @@ static void find(const findings *f, bool are_expired, bool are_trusted)
 
 void certificates_find(const findings *f)
 {
-    find(f, true, false);
-    find(f, true, true);
-    find(f, false, false);
-    find(f, false, true);
+    report_expiring(f, true, false);
+    report_expiring(f, true, true);
+    report_expiring(f, false, false);
+    report_expiring(f, false, true);
 }

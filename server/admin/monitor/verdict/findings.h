@@ -8,8 +8,8 @@
 #include "server/admin/monitor/symptom.h"
 #include "server/admin/request/request.h"
 
-/* A notice needs no attention, so it is listed apart from the reasons, and leaves the verdict ok.
- */
+/* The severity of a finding. A notice needs no attention, so it is listed apart from the reasons,
+ * and leaves the verdict ok. */
 typedef enum level { LEVEL_WARNING, LEVEL_CRITICAL, LEVEL_NOTICE, LEVELS } level;
 
 /* The input and the output of every rule. */
@@ -30,7 +30,8 @@ typedef struct reason_words {
 } reason_words;
 /* Appends a reason and returns it. The caller may fill its lists `nodes` and `keyspaces`. */
 json_t *findings_put(const findings *f, const reason_words *words);
-/* The path of the kind's runbook on the management port, or NULL. runbooks.c */
+/* Returns the path on the management port of the runbook for a kind of problem, or NULL
+ * (runbooks.c). */
 const char *runbook_of(const char *kind);
 /* Adds the statement and its client, which are a symptom's text and key. */
 void findings_set_statement(const findings *f, json_t *reason, const symptom *s, uint64_t id);

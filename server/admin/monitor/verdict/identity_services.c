@@ -1,5 +1,5 @@
-/* identity_services.c: from the failures of the directory and the token keys that the nodes report
- * to reasons of the verdict. */
+/* identity_services.c: turns the failures of the directory and the token keys that the nodes report
+ * into reasons of the verdict. */
 #include "base/map.h"
 #include "base/unicode.h"
 #include "server/admin/monitor/verdict/findings.h"
@@ -13,8 +13,9 @@ typedef struct outage {
     bool stops_logins; /* on at least one node */
 } outage;
 
-/* A failure that several nodes share is named once. */
-static outage gather(const findings *f, bool of_directory)
+/* Collects the failures of the directory, or of the token keys, on all nodes. A failure that
+ * several nodes share is named once. */
+static outage collect_outage(const findings *f, bool of_directory)
 {
     arena *a = &f->q->arena;
     map nodes = {.arena = a}, failures = {.arena = a};
@@ -37,10 +38,10 @@ static outage gather(const findings *f, bool of_directory)
     return found;
 }
 
-static void find(const findings *f, bool of_directory, reason_words words)
+static void report_outage(const findings *f, bool of_directory, reason_words words)
 {
     arena *a = &f->q->arena;
-    const outage x = gather(f, of_directory);
+    const outage x = collect_outage(f, of_directory);
     if (!json_array_size(x.nodes)) {
         json_decref(x.nodes);
         return;
@@ -53,15 +54,17 @@ static void find(const findings *f, bool of_directory, reason_words words)
 
 void identity_services_find(const findings *f)
 {
-    find(f, true,
-         (reason_words){"directory_failing", LEVEL_WARNING,
-                        "A server of the directory cannot check passwords",
-                        .advice = "Restore the server, or correct ldap_options and restart the "
-                                  "node. If search_dn is locked, unlock it, and run nodetool "
-                                  "invalidatecredentialscache on these nodes."});
-    find(f, false,
-         (reason_words){"token_keys_failing", LEVEL_WARNING, "The token keys cannot be loaded",
-                        .advice = "Restore the issuer, or the keys_file or keys_command of "
-                                  "jwt_options. Until then, only tokens of keys that were loaded "
-                                  "before can log in."});
+    report_outage(f, true,
+                  (reason_words){"directory_failing", LEVEL_WARNING,
+                                 "A server of the directory cannot check passwords",
+                                 .advice =
+                                     "Restore the server, or correct ldap_options and restart the "
+                                     "node. If search_dn is locked, unlock it, and run nodetool "
+                                     "invalidatecredentialscache on these nodes."});
+    report_outage(
+        f, false,
+        (reason_words){"token_keys_failing", LEVEL_WARNING, "The token keys cannot be loaded",
+                       .advice = "Restore the issuer, or the keys_file or keys_command of "
+                                 "jwt_options. Until then, only tokens of keys that were loaded "
+                                 "before can log in."});
 }

@@ -262,7 +262,8 @@ static void put_build(const group *g)
                "wait for this one."});
 }
 
-/* Only a notice, because an operator may add files on purpose. It lasts until the next start. */
+/* Reports files that were added to a table's directory. It is only a notice, because an operator
+ * may add files on purpose. It lasts until the next start. */
 static void put_added_files(const group *g)
 {
     put(g, &(reason_words){
@@ -275,7 +276,8 @@ static void put_added_files(const group *g)
                "and copy the snapshot again."});
 }
 
-/* Only a notice, because an operator has chosen the rate. */
+/* Reports requests that the rate limit has paused. It is only a notice, because an operator has
+ * chosen the limit. */
 static void put_rate(const group *g)
 {
     const symptom *s = g->worst;
@@ -421,7 +423,8 @@ static void find_waiting_replication(const findings *f)
     }
 }
 
-/* Reports a restore that the nodes have recorded, unless its closed tables tell of it. */
+/* Reports an interrupted restore that the nodes have recorded, unless find_closed_tables reports it
+ * by its closed tables. */
 static void put_restore(const group *g)
 {
     const schema *all = g->f->schema;
@@ -530,7 +533,8 @@ static bool is_any_node_streaming(const findings *f)
     return false;
 }
 
-/* Nodes of earlier releases report the id of a ring change's current attempt. */
+/* Whether two symptoms are of one operation. All ring changes count as one, because nodes of
+ * earlier releases report the id of the current attempt. */
 static bool is_same_operation(const symptom *a, const symptom *b)
 {
     return a->operation.id == b->operation.id ||

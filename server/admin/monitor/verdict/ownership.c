@@ -16,8 +16,8 @@ static bool has_tables(const schema *s, const keyspace *ks)
     return false;
 }
 
-/* NULL: the keyspace does not count. Uneven shares matter by their load, and system_auth has none
- * to speak of. */
+/* Returns the replication by which a keyspace's ownership is checked, or NULL to skip the keyspace.
+ * Uneven ownership matters only through its load, and system_auth has almost none. */
 static const replication *replication_of(const keyspace *ks)
 {
     return keyspace_is_system(ks->name) || !keyspace_is_replicated(ks) ? NULL : ks->placed;

@@ -2,7 +2,7 @@
 #include "base/must.h"
 #include "server/admin/monitor/verdict/findings.h"
 
-enum { KINDS_MAX = 13 }; /* of one page */
+enum { KINDS_MAX = 13 }; /* the most kinds that link to one page */
 
 static const struct {
     const char *path;

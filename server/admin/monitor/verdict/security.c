@@ -19,7 +19,7 @@ static bool is_same_value(const char *a, const char *b)
     return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
-/* Sorts the reporting nodes by their value. Returns the number of groups. */
+/* Groups the reporting nodes by their value of a protection. Returns the number of groups. */
 static unsigned group_by_value(const findings *f, const protection *p, value_group **ret)
 {
     arena *a = &f->q->arena;
@@ -51,7 +51,8 @@ static bool has_address(const json_t *addresses, const json_t *address)
 
 /* If the nodes differ in a protection, appends a sentence to the evidence, and adds the nodes
  * outside the largest group to `outliers`. */
-static void compare(const findings *f, const protection *p, buf *evidence, json_t *outliers)
+static void compare_protection(const findings *f, const protection *p, buf *evidence,
+                               json_t *outliers)
 {
     value_group *groups;
     const unsigned n = group_by_value(f, p, &groups);
@@ -88,7 +89,7 @@ static bool is_rolling_change(const findings *f)
     return false;
 }
 
-/* Takes over `outliers`. */
+/* Adds the reason that the nodes differ in a subject. Takes ownership of `outliers`. */
 static void report_difference(const findings *f, const char *subject, const char *evidence,
                               json_t *outliers)
 {
@@ -112,7 +113,7 @@ static void find_differences(const findings *f)
         json_t *outliers = json_array();
         buf evidence = {0};
         for (; p->key && strcmp(p->subject, subject) == 0; p++)
-            compare(f, p, &evidence, outliers);
+            compare_protection(f, p, &evidence, outliers);
         const char *text = buf_finish_str(&evidence, &f->q->arena);
         if (*text)
             report_difference(f, subject, text, outliers);

@@ -241,7 +241,8 @@ static const char *disk_evidence(const findings *f, const endpoint *e)
         data ? data : "");
 }
 
-/* What helps depends on what fills the disks of these nodes. */
+/* Returns the advice for the nodes with these addresses, which depends on what fills their
+ * disks. */
 static const char *disk_advice(const findings *f, const json_t *addresses)
 {
     unsigned holders = 0;
@@ -262,7 +263,7 @@ static const struct check {
     const char *(*evidence)(const findings *f, const endpoint *e);
     /* Optional: computes the advice for the nodes with these addresses. */
     const char *(*advise)(const findings *f, const json_t *addresses);
-    const char *runbook; /* optional: instead of that of the kind */
+    const char *runbook; /* optional: replaces the runbook of the kind */
 } checks[] = {
     {"disk_filling", LEVEL_CRITICAL, has_full_disk, "has an almost full disk",
      "have almost full disks", NULL, disk_evidence, disk_advice},
@@ -408,8 +409,8 @@ static shortfall co_fn find_shortfall(const findings *f, const replication *rep)
     return s;
 }
 
-/* The replication that gives each data center the highest factor of `rep`, as far as it has nodes.
- */
+/* Returns, as CQL, a replication that gives each data center the highest factor of `rep`, limited
+ * to its number of nodes. */
 static const char *suggest_replication(const ring *r, const replication *rep, arena *a)
 {
     int highest = 0;
@@ -576,7 +577,7 @@ static void co_fn (*const rules[])(const findings *f) = {
     check_quorums,          /* ranges with too few live replicas */
     check_other_ring,       /* a second cluster of this name */
     check_all_nodes,        /* the table `checks` */
-    certificates_find,      /* those that have expired, or soon will */
+    certificates_find,      /* certificates that have expired, or soon will */
     identity_services_find, /* a directory or token keys that fail */
     causes_find,            /* why requests are slow */
     ownership_check,        /* uneven shares of the ring */
