@@ -95,7 +95,8 @@ static void co_fn order_leaders(lead *x)
     while (n_sound < (x->n_near ? x->n_near : x->n_order) &&
            !replica_is_impaired(x->c, x->rq->env, r, x->order[n_sound]))
         n_sound++;
-    if (n_sound > 1 && x->order[0] != r->local && !proximity_is_current(p, r, x->order[0], now))
+    if (n_sound > 1 && x->order[0] != r->local &&
+        !proximity_has_recent_write(p, r, x->order[0], now))
         put_responsive_first(x, n_sound);
 }
 

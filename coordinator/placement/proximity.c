@@ -118,7 +118,7 @@ bool proximity_is_stalled(const proximity *p, const ring *r, uint16_t endpoint, 
     return s && MAX(watched_for_us(s, now), now < s->lags_until_us ? s->took_us : 0) >= limit_us;
 }
 
-bool proximity_is_current(const proximity *p, const ring *r, uint16_t endpoint, int64_t now)
+bool proximity_has_recent_write(const proximity *p, const ring *r, uint16_t endpoint, int64_t now)
 {
     const proximity_score *s = find_score(p, r, endpoint);
     return s && s->ended_us && now - s->ended_us < SILENT_US;

@@ -71,7 +71,7 @@ bool proximity_is_stalled(const proximity *p, const ring *r, uint16_t endpoint, 
                           int64_t limit_us);
 /* Whether a write to the endpoint has ended very recently, which shows that the endpoint cannot
  * have been silent for long. */
-bool proximity_is_current(const proximity *p, const ring *r, uint16_t endpoint, int64_t now);
+bool proximity_has_recent_write(const proximity *p, const ring *r, uint16_t endpoint, int64_t now);
 /* Moves the impaired replicas to the end, the worst one last. The others keep their order. */
 void proximity_demote_impaired(const proximity *p, const ring *r, int64_t now, uint16_t *list,
                                unsigned n);

@@ -166,7 +166,8 @@ static void note_progress(membership *m, const ack_round *x, const char *shortag
         snprintf(m->progress, sizeof m->progress, "waiting for %s", shortage);
         return;
     }
-    const endpoint *down = find_missing(x, true) ? find_missing(x, true) : find_missing(x, false);
+    const endpoint *awaited = find_missing(x, true);
+    const endpoint *down = awaited ? awaited : find_missing(x, false);
     must(x->lagging || down);
     snprintf(m->progress, sizeof m->progress,
              "waiting for /%s to acknowledge the topology change: %s",

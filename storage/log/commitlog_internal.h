@@ -136,7 +136,7 @@ int log_stream_append(log_stream *s, logged_write *w, err_info *err);
 /* See commitlog_wait_for_room. */
 int co_fn log_stream_wait_for_room(log_stream *s, logged_write *w, int64_t deadline, err_info *err);
 /* Writes a sync mark (segment.h), if no mark covers the records that were synced last. */
-void co_fn log_stream_vouch(log_stream *s);
+void co_fn log_stream_write_sync_mark(log_stream *s);
 /* Releases everything but the structure itself. The caller frees the structures after closing all
  * streams, because each stream reads the durable_ms of the others. */
 void co_fn log_stream_close(log_stream *s);

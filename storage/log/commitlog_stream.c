@@ -301,7 +301,7 @@ static bool fits_spare(const log_stream *s, size_t n)
 
 /* A mark needs no mark of its own, so an idle stream stops writing. An ended segment has its end
  * mark. */
-void log_stream_vouch(log_stream *s)
+void log_stream_write_sync_mark(log_stream *s)
 {
     while (s->appending)
         co_wait(s->env, &s->append_ended, NO_DEADLINE);

@@ -293,7 +293,7 @@ static void co_fn sync_and_vouch(log_stream *s)
     if (s->synced < target)
         return;
     atomic_store(&s->durable_ms, began_ms);
-    log_stream_vouch(s);
+    log_stream_write_sync_mark(s);
 }
 
 void log_stream_sync_periodically(void *arg)

@@ -92,6 +92,7 @@ sim_workloads = {
   'indexes': '40',
   'vector-search': '6',
   'vector-search-ring-changes': '2',
+  'idle-node': '2',
   'views': '40',
   'views-ring-changes': '20',
   'batches-ring-changes': '20',
