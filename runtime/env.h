@@ -22,11 +22,10 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/co_fn.h"
 #include "base/errors.h"
 #include "base/list.h"
 #include "base/log.h"
-
-#define co_fn /* may suspend the calling coroutine */
 
 #define NO_DEADLINE INT64_MAX
 

@@ -4,6 +4,7 @@
  */
 #pragma once
 #include "base/arena.h"
+#include "base/co_fn.h"
 #include "base/errors.h"
 
 /* Returns null if the pattern is not valid. Even a short pattern can compile to 64 KiB, or take

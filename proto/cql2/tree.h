@@ -10,6 +10,7 @@
  */
 #pragma once
 #include "base/arena.h"
+#include "base/co_fn.h"
 #include "base/errors.h"
 #include "model/consistency.h"
 
