@@ -59,7 +59,8 @@ void env_spawn(env *e, void (*fn)(void *arg), void *arg)
     e->sched->ran = true;
     co_start(&e->sched->pool, e, fn, arg);
     if (__builtin_expect(e->sched->stopped, 0) && co_self())
-        co_suspend(); /* for good */
+        /* Does not suspend: only a simulated node that has crashed stops here, for good. */
+        co_suspend();
 }
 
 void env_sleep_until(env *e, int64_t deadline)

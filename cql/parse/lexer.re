@@ -299,6 +299,7 @@ int lexer_next_growing(lexer *lx, lexer_more_fn *more, bytes *ret_text)
 
 int lexer_next(lexer *lx, bytes *ret_text)
 {
+    /* Does not suspend: it passes no callback. */
     return lexer_next_growing(lx, NULL, ret_text);
 }
 
@@ -311,6 +312,7 @@ int lexer_classify(bytes text)
     memcpy(word, text.p, text.n);
     word[text.n] = 0;
     lexer lx = {word, word + text.n, false};
+    /* Does not suspend: it passes no callback. */
     int token = lex_one(&lx, NULL);
     return lx.at == lx.end ? token : LEX_BAD_CHARACTER;
 }

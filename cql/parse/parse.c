@@ -500,6 +500,7 @@ int cql_parse_paced(bytes text, const parse_pacer *pacer, arena *a, const ast_st
 
 int cql_parse(bytes text, arena *a, const ast_statement **ret, err_info *e)
 {
+    /* Does not suspend: it has no pacer. */
     return cql_parse_paced(text, NULL, a, ret, e);
 }
 

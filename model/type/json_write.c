@@ -151,5 +151,6 @@ void json_writer_put(json_writer *w, const type *t, bytes value)
 
 void json_write(buf *out, const type *t, bytes value, arena *a)
 {
+    /* Does not suspend: the writer has no callback. */
     json_writer_put(&(json_writer){.out = out, .arena = a}, t, value);
 }

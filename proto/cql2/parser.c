@@ -112,5 +112,6 @@ int cql2_parse_paced(bytes text, const cql2_pacer *pacer, arena *a, const cql2_s
 
 int cql2_parse(bytes text, arena *a, const cql2_statement **ret, err_info *e)
 {
+    /* Does not suspend: it has no pacer. */
     return cql2_parse_paced(text, NULL, a, ret, e);
 }

@@ -124,5 +124,6 @@ void thrift_write_struct_to(thrift_sink *to, const thrift_struct *st, const void
 
 void thrift_write_struct(buf *out, const thrift_struct *st, const void *from)
 {
+    /* Does not suspend: the sink has no callback. */
     thrift_write_struct_to(&(thrift_sink){out, SIZE_MAX}, st, from);
 }

@@ -109,6 +109,7 @@ void thrift_encode_result_to(thrift_sink *to, const thrift_call *call, const voi
 
 void thrift_encode_result(buf *out, const thrift_call *call, const void *reply)
 {
+    /* Does not suspend: the sink has no callback. */
     thrift_encode_result_to(&(thrift_sink){out, SIZE_MAX}, call, reply);
 }
 

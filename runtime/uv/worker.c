@@ -186,6 +186,7 @@ static void offload_done(remote *r)
 static void offload_run(pool_job *j)
 {
     offloaded *o = (offloaded *)j;
+    /* Does not suspend: a thread of a pool runs no coroutine. */
     o->fn(o->arg);
     remote_push(o->from, &o->done);
 }

@@ -489,6 +489,7 @@ static void at_end_of_turn(void *arg)
         s->made = NULL;
     }
     if (s->pending.n && !s->is_slow)
+        /* Does not suspend: only a slow stream appends on an I/O thread. */
         log_stream_hand_over(s, NULL);
     co_signal(s->env, &s->turn_ended);
     log_stream_serve(s);

@@ -334,6 +334,7 @@ static void do_get_index(void *arg)
         j->err = *t->corrupt;
         j->result = ERR_CORRUPT;
     } else if (!j->index) {
+        /* Does not suspend: this job never runs on a coroutine. */
         j->result = index_open(t, false, &j->index, &j->err);
         if (j->result == ERR_CORRUPT)
             note_corrupt(t, &j->err);

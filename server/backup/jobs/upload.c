@@ -308,6 +308,7 @@ static int read_file(void *arg, uint64_t offset, void *p, size_t n, err_info *er
         task_count(s->lane, offset + n - s->counted);
         s->counted = offset + n;
     }
+    /* Does not suspend: a destination is never used on a coroutine. */
     return s->error = checked_file_read(s->file, offset, p, n, err);
 }
 
