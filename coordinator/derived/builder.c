@@ -94,9 +94,11 @@ void coordinator_get_view_progress(coordinator *c, view_progress *ret)
     pthread_mutex_unlock(&c->builder->lock);
 }
 
-/* A ring change gives a view other replicas and other pairs, and the nodes that have streamed the
- * table's rows may have ended their builds. So after one, a build sends its rows to all replicas of
- * the view, also those of the ranges that the change has taken from it. */
+/* Returns the ranges whose rows the build sends to all replicas of the view, and not only to the
+ * paired one. A ring change gives a view other replicas and other pairs, and the nodes that have
+ * streamed the table's rows may have ended their builds. So after a ring change or a resumed build,
+ * these are this node's ranges and the ranges that a change has taken from it. Otherwise there are
+ * none. */
 static key_ranges find_unpaired(const building *b, const table *t, arena *a)
 {
     coordinator *c = b->c;
@@ -242,6 +244,8 @@ static int co_fn build_queued(coordinator *c, const uuid *id, err_info *err)
 
 /* ---- the background loop ---- */
 
+/* Builds the queued views one at a time until the stop, and retries a failed build after a
+ * pause. */
 static void co_fn build_loop(void *arg)
 {
     coordinator *c = arg;

@@ -1,7 +1,8 @@
 /* Chooses the leader of a counter update: this node if it is a replica, else a random replica of
- * its data center, else a remote one. An increment must not be applied twice, so the next one is
- * tried only if the last has certainly done nothing. That makes the first choice matter: impaired
- * replicas come last, and one that has not been heard from lately must first answer an echo. */
+ * its data center, else a remote one. An increment must not be applied twice, so the next replica
+ * is tried only if the previous one has certainly done nothing. The first choice therefore matters.
+ * Impaired replicas come last, and a replica that has not been heard from lately must first answer
+ * an echo. */
 #include "coordinator/cluster/versions.h"
 #include "coordinator/order/counter.h"
 #include "coordinator/replicas/gather.h"
@@ -57,7 +58,8 @@ static void put_first(lead *x, unsigned i)
     x->order[0] = chosen;
 }
 
-/* Puts that one of the first n leaders first which answers an echo soonest. */
+/* Sends an echo to the first n candidate leaders, and moves the one that answers first to the front
+ * of the order. */
 static void co_fn put_responsive_first(lead *x, unsigned n)
 {
     gather *g = gather_new(x->c, x->rq, x->plan.ring, x->rq->deadline);
@@ -109,7 +111,7 @@ static int co_fn lead_here(coordinator *c, request *rq, const write_request *w,
     return counter_add_here(c, &own, w);
 }
 
-/* Lets one replica lead the update, and tells the dynamic snitch how long that takes. */
+/* Asks one replica to lead the update, and reports the latency to the dynamic snitch. */
 static int co_fn ask_leader(lead *x, uint16_t at, bytes body)
 {
     const ring *r = x->plan.ring;
@@ -148,8 +150,8 @@ static int outcome(lead *x, int code)
     }
 }
 
-/* Asks the replicas in turn until one may have done something. ERR_REFUSED: none has, and another
- * round is worthwhile. */
+/* Asks the replicas in turn to lead the update, until one of them may have applied it. ERR_REFUSED:
+ * none has applied it, and another round is worthwhile. */
 static int co_fn ask_each_leader(lead *x, bytes body)
 {
     unsigned n_full = 0;
@@ -186,7 +188,7 @@ int co_fn counter_lead(coordinator *c, request *rq, const write_request *w)
                        (x.plan.alive == 1 || !replica_is_impaired(c, rq->env, x.plan.ring, self))
                    ? ask_leader(&x, self, BYTES_NULL)
                    : ERR_REFUSED;
-    /* This node is no replica, owes the counter, or is impaired. */
+    /* This node is not a replica, has yet to fetch the counter, or is impaired. */
     if (code == ERR_REFUSED || code == ERR_NO_SPACE) {
         order_leaders(&x);
         counter_body_encode(&b, &body);

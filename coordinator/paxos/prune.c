@@ -145,6 +145,8 @@ static void co_fn renew_checkpoint(coordinator *c, request *rq, int64_t horizon_
     p->behind = paxos_checkpoint_save(c, rq, env_now_us(rq->env) - horizon_age_us) < 0 || changed;
 }
 
+/* Periodically sends the queued prune requests and renews the checkpoint. Renews the checkpoint
+ * once more at the stop. */
 static void co_fn prune_loop(void *arg)
 {
     coordinator *c = arg;

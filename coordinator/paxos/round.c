@@ -250,9 +250,9 @@ static bool awaits_sound_replica(const gather *g)
     return false;
 }
 
-/* Once a quorum has responded and some of it refused, a new round is better than a long wait for
- * the other replicas, which may be down. There is no wait for those that are known to be impaired.
- */
+/* Returns the time until which the round waits for more replies. Once a quorum has responded and
+ * some of it refused, a new round is better than a long wait for the other replicas, which may be
+ * down. The round then does not wait at all for replicas that are known to be impaired. */
 static int64_t wait_until(const proposer *x, const gather *g, const round *out)
 {
     int64_t soon = env_mono_us(g->env);

@@ -54,8 +54,8 @@ static int co_fn keep_copy_for(coordinator *c, const table *t, const char *peer,
     return r;
 }
 
-/* Takes a snapshot unless live owners have the foreign rows. Those that are down may never return.
- */
+/* Takes a snapshot of the table before its foreign rows are deleted, unless live owners have all of
+ * those rows. An owner that is down may never return. */
 static int co_fn secure_rows(const keyspace_work *w, const table *t, key_ranges foreign)
 {
     arena *a = w->rq->arena;
@@ -71,8 +71,9 @@ static int co_fn secure_rows(const keyspace_work *w, const table *t, key_ranges 
     return work_keep_copy(w, t, key_ranges_subtract(foreign, safe, a));
 }
 
-/* The ring is checked again after the steps that suspend, because a range may be coming back. It
- * fails if a file could not be opened, because that still has its foreign rows. */
+/* Removes the rows of other nodes' ranges from the table's SSTables. Checks the ring again after
+ * each step that suspends, because this node may be regaining a range. Fails if an SSTable could
+ * not be opened, because that file still has its foreign rows. */
 static int co_fn clean_files(const keyspace_work *w, const table *t)
 {
     arena *a = w->rq->arena;
@@ -172,7 +173,8 @@ static int co_fn clean_in_steps(const keyspace_work *w, const table *t, key_rang
     return storage_was_dropped(s, &t->id) ? 0 : r == ERR_OVERLOADED ? ERR_CANCELLED : r;
 }
 
-/* A copied range that the node has regained is left to discard.c. */
+/* Deletes the keyspace's rows in the ranges that were copied to other nodes. Skips a range that
+ * this node has regained, which discard.c handles. */
 static int co_fn clean_keyspace(const keyspace_work *w, void *arg)
 {
     (void)arg;

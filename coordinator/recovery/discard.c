@@ -1,6 +1,7 @@
-/* Judges the old rows that this node has in a range that it gains. They have missed deletions whose
- * tombstones may be purged by now, so they go if a replica can supply the range. Otherwise they are
- * the best copy that the cluster has, and the node serves them. */
+/* Decides whether this node deletes or serves the old rows that it has in a range that it gains.
+ * These rows have missed deletions whose tombstones may be purged by now, so the node deletes them
+ * if a replica can supply the range. Otherwise they are the best copy that the cluster has, and the
+ * node serves them. */
 #include "coordinator/placement/local_ranges.h"
 #include "coordinator/recovery/recovery_internal.h"
 #include "coordinator/stream/readiness.h"
@@ -8,8 +9,9 @@
 #include "runtime/rare_path.h"
 #include "storage/maintenance/maintenance.h"
 
-/* Where the table can have old rows. Outside the recorded leftovers, an owned range has only the
- * counters that automatic cleanup leaves. A partition that every node stores is never old. */
+/* Returns the part of `r` in which the table can have old rows. Outside the recorded leftovers, an
+ * owned range has only the counters that automatic cleanup leaves. A partition that every node
+ * stores is never old. */
 static key_ranges narrow_to_table(const keyspace_work *w, const table *t, key_ranges r)
 {
     arena *a = w->rq->arena;
@@ -18,8 +20,10 @@ static key_ranges narrow_to_table(const keyspace_work *w, const table *t, key_ra
     return work_spare_shared(w, t, table_is_counter(t) ? r : key_ranges_subtract(r, unrecorded, a));
 }
 
-/* The writes of a pending range are not in SSTables yet. So without recorded leftovers, only those
- * are searched: for the tables that automatic cleanup leaves, and for late writes. */
+/* Returns 1 if the table has old rows in the ranges. Flushes first only if the ranges have recorded
+ * leftovers, because the memtable holds the new writes of a pending range. Otherwise it searches
+ * only the existing SSTables, which finds the tables that automatic cleanup skips, and late
+ * writes. */
 static int co_fn find_in_table(const keyspace_work *w, const table *t, key_ranges r)
 {
     r = narrow_to_table(w, t, r);
@@ -27,7 +31,7 @@ static int co_fn find_in_table(const keyspace_work *w, const table *t, key_range
                           key_ranges_common(r, work_ranges(w, RANGES_LEFT_OVER), w->rq->arena).n);
 }
 
-/* Returns 1 if a table has old rows in the ranges. */
+/* Returns 1 if any table of the keyspace has old rows in the ranges. */
 static int co_fn find_old_rows(const keyspace_work *w, key_ranges r)
 {
     int found = 0;
@@ -36,10 +40,11 @@ static int co_fn find_old_rows(const keyspace_work *w, key_ranges r)
     return found;
 }
 
-/* ---- deleting them ---- */
+/* ---- deleting old rows ---- */
 
-/* The ranges of the owners that are down. A node that the ring change drops does not count if all
- * others are up: the leftovers that depended on it are kept since the change began (follow.c). */
+/* Returns the ranges of the owners that are down. A node that the ring change drops does not count
+ * if all others are up, because follow.c has marked the leftovers that depended on that node as
+ * kept when the change began. */
 static key_ranges find_down_owners(const keyspace_work *w)
 {
     const ring *r = w->ring;
@@ -55,14 +60,16 @@ static key_ranges find_down_owners(const keyspace_work *w)
                       : (key_ranges){0};
 }
 
-/* The ranges whose old rows may be the last copy: all but those that live owners have too. */
+/* Returns the ranges whose old rows may be the last copy, which are all except those that live
+ * owners have too. */
 static key_ranges find_irreplaceable(const keyspace_work *w)
 {
     return key_ranges_union(work_ranges(w, RANGE_KEPT | RANGE_OWNED), find_down_owners(w),
                             w->rq->arena);
 }
 
-/* Returns 1 if it has deleted rows. */
+/* Deletes the table's old rows in the `sourced` ranges, after a snapshot if they may be the last
+ * copy. Returns 1 if it has deleted rows. */
 static int co_fn discard_table(const keyspace_work *w, const table *t, key_ranges sourced)
 {
     coordinator *c = w->c;
@@ -102,15 +109,17 @@ static int co_fn discard(const keyspace_work *w, key_ranges sourced)
 
 /* ---- one keyspace ---- */
 
-/* What becomes of the stale ranges. Those in none of the lists have no old rows. */
+/* The decision about the stale ranges. A range that is in none of the lists has no old rows. */
 typedef struct judgment {
-    key_ranges sourced;         /* the old rows go */
+    key_ranges sourced;         /* the old rows are deleted */
     key_ranges awaited;         /* they stay stale, until a replica returns or is removed */
-    key_ranges served;          /* the old rows stay */
+    key_ranges served;          /* the old rows are kept and served */
     const held_ranges *answers; /* by endpoint, if some ranges are awaited */
 } judgment;
 
-/* While ranges wait, this runs every second. It then only asks, because a search flushes. */
+/* Searches the stale ranges for old rows, and asks the replicas which ranges they can supply. While
+ * ranges wait for a replica, this runs every second. It then skips the search of those ranges,
+ * because a search flushes. */
 static int co_fn judge(const keyspace_work *w, key_ranges stale, judgment *ret)
 {
     arena *a = w->rq->arena;
@@ -120,7 +129,8 @@ static int co_fn judge(const keyspace_work *w, key_ranges stale, judgment *ret)
         return found;
     const survey s = survey_keyspace(w->c, w->rq, w->ring, w->ks);
     const key_ranges others = key_ranges_subtract(stale, s.sourced, a);
-    /* Owners do not wait for each other's fetches, which wait for them. */
+    /* Only a pending range waits for a replica that is fetching. Two owners would wait for each
+     * other. */
     const key_ranges fetching = key_ranges_common(s.fetching, work_ranges(w, RANGE_PENDING), a);
     key_ranges awaited = key_ranges_common(others, key_ranges_union(s.awaited, fetching, a), a);
     if (coordinator_is_expendable(w->c, w->ks->name))
@@ -135,8 +145,9 @@ static int co_fn judge(const keyspace_work *w, key_ranges stale, judgment *ret)
     return found < 0 ? found : 0;
 }
 
-/* Rows that stay in a pending range are still leftovers, because the change may fail. A removal
- * does not wait for a dead replica, so the ranges that do are fetched after it. */
+/* Applies the decision to the holdings record. Rows that stay in a pending range are still
+ * leftovers, because the change may fail. A removal does not wait for a dead replica, so the
+ * awaited ranges become incomplete and are fetched after the removal. */
 static void record_judgment(const keyspace_work *w, key_ranges stale, const judgment *j)
 {
     arena *a = w->rq->arena;
@@ -155,7 +166,8 @@ static void record_judgment(const keyspace_work *w, key_ranges stale, const judg
     k->awaited = j->awaited.n ? holdings_version(w->c, w->ks->name) : 0;
 }
 
-/* A wait for replicas that are up ends by itself, so it needs no warning. */
+/* Logs that old rows are served, or that ranges have begun to wait for replicas that are down. A
+ * wait for replicas that are up ends by itself, so it needs no warning. */
 static void log_judgment(const keyspace_work *w, const judgment *j)
 {
     keyspace_holdings *k = holdings_of(w->c, w->ks->name);
@@ -170,8 +182,8 @@ static void log_judgment(const keyspace_work *w, const judgment *j)
         holdings_log_served(w->c, w->ks->name);
 }
 
-/* Names the replicas that the ranges wait for: those that are down, or else one that is up and
- * cannot supply them yet. */
+/* Returns an error that names the replicas for which the `blocked` ranges wait: those that are
+ * down, or else one that is up and cannot supply the ranges yet. */
 static int fail_for_awaited(const keyspace_work *w, const judgment *j, key_ranges blocked)
 {
     const ring *r = w->ring;
@@ -197,7 +209,9 @@ static int fail_for_awaited(const keyspace_work *w, const judgment *j, key_range
                    unready, w->ks->name);
 }
 
-/* With a true *arg, returns ERR_CANCELLED if a pending range stays stale. */
+/* Decides about the keyspace's stale ranges, deletes their old rows where it can, and records the
+ * result. `arg` points to a bool. If that is true, returns ERR_CANCELLED if a pending range stays
+ * stale. */
 static int co_fn judge_keyspace(const keyspace_work *w, void *arg)
 {
     const key_ranges stale = work_ranges(w, RANGE_STALE);

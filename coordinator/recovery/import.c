@@ -1,5 +1,6 @@
-/* An import adds rows as files, which no other replica gets. A stream may have passed them, so
- * during a ring change this node repairs the table with the replicas that the change adds. */
+/* Keeps the replicas consistent when SSTables are imported. An import adds rows as files, which no
+ * other replica gets. A running stream may already be past their keys, so during a ring change this
+ * node repairs the table with the replicas that the change adds. */
 #include "storage/maintenance/import.h"
 #include "base/log_history.h"
 #include "coordinator/placement/local_ranges.h"
@@ -26,7 +27,8 @@ static key_ranges find_own_ranges(const keyspace_holdings *k, arena *a)
                                record_ranges(k, STATES(RANGE_STALE), a), a);
 }
 
-/* Returns the holdings_version at which all imported rows are in this node's ranges, or 0. */
+/* Returns the current holdings_version if all imported rows are in this node's ranges, and
+ * otherwise 0. */
 static uint64_t co_fn check_files(const coordinator *c, const import_event *e)
 {
     arena a;
@@ -38,8 +40,9 @@ static uint64_t co_fn check_files(const coordinator *c, const import_event *e)
     return are_own ? version : 0;
 }
 
-/* Imported rows of other nodes' ranges are leftovers. Without such rows, as in a restore, nothing
- * is kept, or the copies that the keyspace already has there would count as leftovers too. */
+/* Records the ranges of other nodes as kept leftovers, because the import may have added rows
+ * there. Does nothing if check_files has found no foreign rows, as in a restore. Otherwise the
+ * copies that the keyspace already has in those ranges would count as leftovers too. */
 static void co_fn keep_foreign_ranges(coordinator *c, const import_event *e)
 {
     keyspace_holdings *k = find_holdings(c, e->table);
@@ -74,7 +77,8 @@ static int co_fn repair_with(coordinator *c, request *rq, repair_part part, uint
                : repair_sync_replica(c, rq, &part.ring->endpoints[member], &part.table->id);
 }
 
-/* A new replica that is down fails the change, or fetches its ranges when it returns. */
+/* Repairs the table with each live replica that the running ring change adds. A new replica that is
+ * down either fails the change, or fetches its ranges when it returns. */
 static int co_fn repair_new_replicas(coordinator *c, const uuid *id, err_info *err)
 {
     schema *s = coordinator_schema(c, c->home);
@@ -100,7 +104,8 @@ void co_fn recovery_begin_import(coordinator *c, import_event *e)
     keep_foreign_ranges(c, e);
 }
 
-/* If the change switches before the repair has ended, the ranges that it takes are kept. */
+/* Retries the repair until it succeeds or the node stops. If the ring change takes effect before
+ * the repair has ended, this node keeps its rows in the ranges that it loses. */
 void co_fn recovery_end_import(coordinator *c, import_event *e)
 {
     err_info err = {0};

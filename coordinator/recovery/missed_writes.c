@@ -16,12 +16,14 @@
 enum {
     CHECK_US = 2000000,
     REPORT_TIMEOUT_US = 10000000,
-    GONE_US = 60000000, /* a node has left if it is not in a ring that has been steady so long */
+    GONE_US = 60000000, /* a host that is absent from a ring this old has left */
 };
 
 /* ---- the node that has missed writes ---- */
 
-/* age_s: how long ago the first of them began; 0: unknown. Returns when the record is durable. */
+/* Records that this node has missed writes, and returns when the record is durable. Only warns if
+ * automatic repair is off. `age_s` says how long ago the first missed write began, and is 0 if that
+ * is unknown. */
 static int co_fn take_report(coordinator *c, const char *peer, uint64_t age_s, err_info *err)
 {
     const int64_t now_s = env_now_us(c->home) / 1000000;
@@ -50,9 +52,10 @@ int co_fn recovery_handle_missed_writes(void *arg, request *rq, const message *q
                   : take_report(arg, q->peer, age_s, rq->err);
 }
 
-/* ---- the coordinator of those writes ---- */
+/* ---- the coordinator of the missed writes ---- */
 
-/* The node must know all tables. A report would interrupt the work of a ring change. */
+/* Whether the endpoint can fetch its missed writes now. It must be a live member that knows all
+ * tables. No ring change may be running, because a report would interrupt its work. */
 static bool can_fetch(coordinator *c, const ring *r, const endpoint *e)
 {
     const bool knows_tables = e == &r->endpoints[r->local] ||
@@ -60,7 +63,8 @@ static bool can_fetch(coordinator *c, const ring *r, const endpoint *e)
     return e->alive && e->placed && knows_tables && !r->other;
 }
 
-/* The report has an age in place of a time, so the clocks need not agree. */
+/* Reports to the endpoint that it has missed writes since `since_s`. The message has an age in
+ * place of a time, so the clocks need not agree. */
 static int co_fn send_report(coordinator *c, const ring *r, const endpoint *e, int64_t since_s)
 {
     const uint64_t age_s =
@@ -82,15 +86,16 @@ static int co_fn send_report(coordinator *c, const ring *r, const endpoint *e, i
     return code;
 }
 
-/* Returns whether the gap has not grown for a write timeout. The other replicas then have its
- * writes, and an overload that has caused it is over. */
+/* Sleeps for a write timeout, and returns whether the gap has not grown meanwhile. The other
+ * replicas then have the gap's writes, and any overload that caused the gap is over. */
 static bool co_fn has_ended(coordinator *c, const uuid *host, const hint_gap *gap)
 {
     return background_sleep_us(&c->tasks, c->timeouts.write_us) &&
            hint_store_get_gap(c->hints->store, host).writes == gap->writes;
 }
 
-/* Returns whether the gap needs no further report. */
+/* Reports the gap to its host if that is possible now. Returns true if the report has arrived, or
+ * the host has left the ring. */
 static bool co_fn report_gap(coordinator *c, const uuid *host, const hint_gap *gap)
 {
     ring *r = coordinator_ring(c, c->home);

@@ -34,7 +34,8 @@ int work_check(const keyspace_work *w)
     return holds ? 0 : err_set(w->rq->err, ERR_CANCELLED, "The ring has changed");
 }
 
-/* A file that could not be opened may have any key. */
+/* Returns 1 if the table's SSTables have a key in the ranges. A file that could not be opened
+ * counts as having one. */
 static int co_fn find_in_sstables(const keyspace_work *w, const table *t, key_ranges r)
 {
     if (storage_check_opened(w->c->storage, &t->id, &(err_info){0}) < 0)

@@ -49,8 +49,9 @@ static int64_t round_start_us(const auto_round *x, int64_t at_us)
     return at_us - at_us % interval_of(x);
 }
 
-/* A replica's restart or a TRUNCATE causes these errors. If they last, the repair age shows it. */
-static bool is_routine(int code)
+/* Whether the error of a session is expected, as after a replica's restart or a TRUNCATE. If these
+ * errors persist, the repair age shows it. */
+static bool is_expected_error(int code)
 {
     return code == ERR_UNAVAILABLE || code == ERR_TIMEOUT || code == ERR_CLOSED ||
            code == ERR_REFUSED || code == ERR_TRUNCATE;
@@ -71,7 +72,7 @@ static void log_result(auto_round *x, const repair_session *s, const repair_sums
         log_info(x->env->log, "%s", text);
         free(text);
     }
-    if (is_routine(result)) {
+    if (is_expected_error(result)) {
         log_debug(x->env->log, "Automatic repair of %s.%s is postponed: %s", t->keyspace, t->name,
                   why->text);
         return;
@@ -93,7 +94,8 @@ static int64_t full_interval_of(const auto_round *x)
                                            : x->all->options.full_interval_us;
 }
 
-/* A session can take hours, which a table with a short gc_grace_seconds cannot wait. */
+/* Repairs the tables with shorter intervals while the round's current session runs. A session can
+ * take hours, and a table with a short gc_grace_seconds cannot wait that long. */
 static void co_fn repair_urgent_tables(void *arg)
 {
     auto_round *x = arg;
@@ -204,9 +206,9 @@ typedef struct ranked_table {
     unsigned index; /* in the schema */
 } ranked_table;
 
-/* When the oldest range of the table may begin to purge tombstones that no repair has seen. Of the
- * tables that were never repaired, that with the shortest gc_grace_seconds comes first. No repair
- * is in time for a table without any, so it comes last. */
+/* Returns the time at which the table's oldest range may begin to purge tombstones that no repair
+ * has seen. Among tables that were never repaired, the one with the shortest gc_grace_seconds gets
+ * the earliest time. No repair is in time for a gc_grace_seconds of 0, so that gives INT64_MAX. */
 static int64_t co_fn find_deadline_us(const auto_round *x)
 {
     repair_summary summary = {0};
@@ -269,7 +271,7 @@ static int64_t co_fn check_all_tables(auto_round *x)
     free(order);
     schema_unref(x->schema);
     ring_unref(x->ring);
-    const bool knows_next = !x->beside || (n && goes_on(x)); /* not if it was cut short */
+    const bool knows_next = !x->beside || (n && goes_on(x)); /* false if the round was cut short */
     const int64_t left_us = MIN(x->next_us - env_now_us(x->env), check_us); /* if the clock jumps */
     return env_mono_us(x->env) + MAX(knows_next ? left_us : 0, LEAST_WAIT_US);
 }

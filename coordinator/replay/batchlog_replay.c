@@ -119,6 +119,8 @@ static int64_t co_fn replay_all(coordinator *c, bool full)
     return round.kept && pause_us < ROUND_US ? pause_us : ROUND_US;
 }
 
+/* Replays the logged batches that are due, in rounds, until the stop. Runs a full round every
+ * FULL_ROUND_US. */
 static void co_fn replay_loop(void *arg)
 {
     coordinator *c = arg;

@@ -36,7 +36,8 @@ static void put_current(const hints *h, request *rq, bytes content, buf *out)
     buf_done(&encoded);
 }
 
-/* Each attempt drops the hints that have become obsolete since the last one. */
+/* Makes one attempt to send a block of hints to another live node. Leaves out the hints that have
+ * become obsolete. */
 static int co_fn send_block(hints *h, const request *rq, const uuid *host, bytes content)
 {
     arena a;
@@ -119,7 +120,7 @@ int co_fn hints_handle(void *arg, request *rq, const message *q, buf *reply)
     if (in.bad || !h)
         return err_set(rq->err, ERR_PROTOCOL, "the hints name no target node");
     memcpy(host.b, id.p, sizeof host.b);
-    hint_store_pin(h->store, &host); /* some may be the only copies of their writes */
+    hint_store_pin(h->store, &host); /* a hint may be the only copy of its write */
     for (hint one; hint_next(&in, &one);)
         if (!hint_store_add(h->store, &host, &one))
             return err_set(rq->err, ERR_OVERLOADED, "too many hints are pending");

@@ -21,7 +21,7 @@ enum {
      * one. That matters because a burst of requests exceeds its thread cache. */
     MEMORY_BYTES = 1280,
     HERE_BYTES = 1792,
-    /* What a local request that no caller waits for any more takes besides its message. */
+    /* The memory, besides its message, of a local request for which no caller waits any more. */
     UNAWAITED_EACH_BYTES = 24 << 10,
     AGAIN_US = 100000,
     PATIENCE = 10 /* with who is to pass a question on: this part of the time that there is */
@@ -70,6 +70,8 @@ void co_fn gathers_drain(coordinator *c)
         env_call(c->home, c->home->peers[i], drain_worker, c);
 }
 
+/* Waits, for at most a write timeout, until the gathers that are now open on this worker have
+ * ended. */
 static void co_fn await_earlier(void *arg)
 {
     coordinator *c = arg;
@@ -187,7 +189,7 @@ static bool is_writing(verb v)
 /* Whether the dynamic snitch times the request as a write. A forwarder's delay is not the
  * replica's.
  */
-static bool is_watched(const gather_reply *r)
+static bool is_timed_as_write(const gather_reply *r)
 {
     return (is_writing(r->verb) || r->verb == VERB_READ_REPAIR) && !r->through;
 }
@@ -209,7 +211,7 @@ static void reply_arrived(gather_reply *r, int code)
     r->code = code;
     g->needs_admission |= code == ERR_NEEDS_MEMORY && is_reading(r->verb);
     proximity_note_ended(current_proximity(g->c, g->env), g->ring, r->endpoint);
-    if (is_watched(r))
+    if (is_timed_as_write(r))
         proximity_end_write(current_proximity(g->c, g->env), g->ring, r->endpoint, r->asked_us,
                             env_mono_us(g->env));
     if ((code == 0 && g->timed) || (code == ERR_TIMEOUT && !r->through))
@@ -225,14 +227,17 @@ static void reply_arrived(gather_reply *r, int code)
         gather_free(g);
 }
 
-/* Rows are copied once more by the reader. */
+/* Whether the request's memory account can take the answer. Rows count twice, because the reader
+ * copies them once more. */
 static bool has_room_for(const gather_reply *r, bytes body)
 {
     bool rows = r->verb == VERB_READ || r->verb == VERB_RANGE_READ;
     return !rows || account_try_overdraft(r->of->memory.account, 2 * body.n);
 }
 
-/* A slow replica keeps the gather alive, but must not keep the memory of the other answers. */
+/* Copies an answer into the gather. A large answer goes to a separate arena, and is dropped if the
+ * caller has left. A slow replica keeps the gather alive, but must not keep the memory of the other
+ * answers. */
 static void keep_body(gather_reply *r, bytes body)
 {
     gather *g = r->of;
@@ -321,9 +326,10 @@ static size_t held_bytes(const gather_reply *r)
     return UNAWAITED_EACH_BYTES + r->question.n;
 }
 
-/* Work that this node has dropped at the deadline has timed out. Otherwise the node is there, so
- * its error is a failure, and no reason to ask again. */
-static int own_outcome(const gather *g, int code)
+/* Translates the result of this node's own replica. Work that was dropped at the deadline has timed
+ * out. Any other timeout or ERR_CLOSED becomes ERR_IO, because this node is reachable and a retry
+ * would not help. */
+static int translate_local_result(const gather *g, int code)
 {
     if ((code == ERR_TIMEOUT || code == ERR_OVERLOADED) && env_mono_us(g->env) >= g->deadline)
         return ERR_TIMEOUT;
@@ -352,13 +358,13 @@ static void co_fn answer_here(void *arg)
     if (g->left)
         g->c->gathers[g->env->worker].unawaited_bytes -= held_bytes(r);
     account_enter(NULL); /* the gather may end now, and its account with it */
-    reply_arrived(r, own_outcome(g, code));
+    reply_arrived(r, translate_local_result(g, code));
 }
 
 static void begin_watch(const gather_reply *r)
 {
     const gather *g = r->of;
-    if (is_watched(r))
+    if (is_timed_as_write(r))
         proximity_begin_write(current_proximity(g->c, g->env), g->ring, r->endpoint, r->asked_us);
 }
 

@@ -77,7 +77,8 @@ static int co_fn complete_accepted(coordinator *c, request *rq)
     return r;
 }
 
-/* The schema change has been sent, but a slow node may still be publishing it. */
+/* Waits until this worker's schema has the table's new transactional mode, and then for the earlier
+ * writes. The schema change has been sent, but a slow node may still be publishing it. */
 static int co_fn await_mode(coordinator *c, request *rq, const pause_body *b)
 {
     for (;;) {

@@ -129,6 +129,8 @@ int co_fn replica_apply(coordinator *c, request *rq, const mutation *const *ms, 
     return r;
 }
 
+/* Begins a new epoch on this worker, and waits until the writes of the previous epoch have
+ * ended. */
 static void co_fn wait_for_writes(void *arg)
 {
     replica_worker *w = arg;
@@ -166,7 +168,8 @@ void replica_apply_thresholds(coordinator *c, request *rq, read_command *cmd)
     cmd->max_tombstones = t && keyspace_has_no_thresholds(t->keyspace) ? 0 : c->tombstones_max;
 }
 
-/* Whether a read has ended at its deadline or its cap. Its coordinator deals with that. */
+/* Whether a replica read has failed because of its deadline or a memory limit. The coordinator of
+ * the read handles these errors. */
 static bool is_shed(const request *rq, int r)
 {
     return rq->is_replica_read &&
@@ -216,8 +219,9 @@ int co_fn replica_read(coordinator *c, request *rq, const read_command *cmd, rea
     return r;
 }
 
-/* Storage reads a dropped table as empty, but its coordinator may not know of the DROP yet. An
- * index read has several steps, so it can also have found a part of the rows. */
+/* Fails a read whose table has been dropped. Storage reads a dropped table as empty, but the read's
+ * coordinator may not know of the DROP yet. An index read has several steps, so it can also have
+ * found only some of the rows. */
 static int check_not_dropped(coordinator *c, request *rq, const read_command *cmd)
 {
     if (schema_table_by_id(current_schema(c, rq->env), &cmd->table) ||
@@ -243,7 +247,8 @@ int co_fn replica_read_decided(coordinator *c, request *rq, const read_command *
 
 /* ---- what coordinators ask ---- */
 
-/* The writes of other coordinators show this node that its own disk is slow. */
+/* Applies another coordinator's write, and reports its latency to the dynamic snitch. This lets the
+ * node notice that its own disk is slow. */
 static int co_fn apply_timed(coordinator *c, request *rq, const mutation *const *ms, size_t n)
 {
     proximity *p = current_proximity(c, rq->env);

@@ -204,7 +204,8 @@ int co_fn transaction_run(transaction *t, const transaction_request *q)
     if (denylist_is_active(t->c) && check_denylist(t) < 0)
         return ERR_INVALID;
     write_ticket ticket;
-    int r = write_queue_enter_paxos(t->c, t->rq, &(uuid){0}, CL_SERIAL, &ticket); /* one flow */
+    /* All transactions share one flow of the write queue. */
+    int r = write_queue_enter_paxos(t->c, t->rq, &(uuid){0}, CL_SERIAL, &ticket);
     if (r < 0)
         return r;
     int64_t begun_us = now_us(t);
