@@ -13,7 +13,8 @@ enum {
     HEADER_BYTES = 12,
     FILE_BYTES_MAX = 64 << 20,
     CHECK_US = 1000000,
-    /* Limits the writes for an application that prepares new statements all the time. */
+    /* The pause after a save grows with the file's size. This limits the disk writes for an
+     * application that prepares new statements all the time. */
     PAUSE_US_PER_BYTE = 10,
 };
 
@@ -24,14 +25,14 @@ struct saved_statements {
     char *path;
     background tasks;
     uint64_t saved_changes; /* prepared_cache_changes at the last save */
-    bool has_failed;        /* the last save did */
+    bool has_failed;        /* the last save has failed */
 };
 
 /* ---- saving ---- */
 
 typedef struct statement_list {
     const saved_statements *owner;
-    vec(statement *) all; /* references */
+    vec(statement *) all; /* each holds a reference */
     size_t file_bytes;
 } statement_list;
 
@@ -41,7 +42,8 @@ static void list_statement(void *arg, const statement *s)
     vec_push(&l->all, statement_ref((statement *)s));
 }
 
-/* A NUL would hide the rest of the text from the search. */
+/* Whether the statement's text may contain a password. A text with a NUL counts too, because the
+ * NUL would hide the rest from the search. */
 static bool has_password(const statement *s)
 {
     arena a;
@@ -87,7 +89,8 @@ static int write_statements(void *arg, err_info *err)
     return r;
 }
 
-/* Returns the size of the file, or 0 if the cache has not changed. */
+/* Saves the cached statements if the cache has changed. Returns the size of the file, or 0 if the
+ * cache has not changed. */
 static size_t co_fn save_changes(saved_statements *x)
 {
     const uint64_t changes = prepared_cache_changes(x->q->by_id);
@@ -108,6 +111,7 @@ static size_t co_fn save_changes(saved_statements *x)
     return l.file_bytes;
 }
 
+/* Saves the cache periodically until the stop, with a longer pause after a larger file. */
 static void co_fn save_loop(void *arg)
 {
     saved_statements *x = arg;
@@ -118,7 +122,8 @@ static void co_fn save_loop(void *arg)
 
 /* ---- loading ---- */
 
-/* Skips a statement whose table was dropped. */
+/* Reads one saved statement into the cache, without a plan. Skips a statement whose table was
+ * dropped. */
 static void load_statement(cql *q, const schema *current, reader *in, arena *a)
 {
     statement stored = {0};

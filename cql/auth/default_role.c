@@ -197,6 +197,7 @@ static void co_fn keep_once(void *arg)
     arena_done(&a);
 }
 
+/* Calls keep_once periodically until the stop. */
 static void co_fn keep(void *arg)
 {
     keeper k = *(keeper *)arg;
