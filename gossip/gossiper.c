@@ -261,7 +261,8 @@ static void announce_if_changed(gossiper *g, application_state state, const char
         gossiper_set(g, state, bytes_str(text));
 }
 
-/* Coordinators read from such a node only if they must, so a change is sent to all at once. */
+/* Announces this node's unbuilt indexes, and whether it refuses writes. Coordinators read from an
+ * impaired node only if they must, so a change is sent to all nodes at once. */
 static void announce_impairments(gossiper *g)
 {
     char mask[2 * sizeof(uint64_t) + 1] = "";

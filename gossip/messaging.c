@@ -30,7 +30,7 @@ static int find_link(messaging *m, request *rq, const message *q, peer_link **re
     return q->host ? link_check_host(*ret, q->host, rq->err) : 0;
 }
 
-/* The service level of the running request. */
+/* Returns the service level of the running request, or zeros if it has none. */
 static internode_share running_share(env *e)
 {
     const memory_account *a = account_running;

@@ -70,6 +70,7 @@ static void co_fn look_up(seeds *s, seed *x)
     s->changed(s->arg);
 }
 
+/* Resolves the seeds' host names until the stop, more often during the first EAGER_US. */
 static void co_fn look_up_periodically(void *arg)
 {
     seeds *s = arg;
