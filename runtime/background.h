@@ -27,8 +27,8 @@ void background_init(background *b, env *e);
 void background_spawn(background *b, void co_fn (*fn)(void *arg), void *arg);
 /* Runs fn(arg) on the caller's coroutine, such as one from env_post. The stop waits for it. */
 void co_fn background_run(background *b, void co_fn (*fn)(void *arg), void *arg);
-/* Spawns a loop that sleeps for the period (env_period_end) and then calls fn(arg), until the
- * stop. */
+/* Spawns a loop that calls fn(arg) after each period, until the stop. A period of whole seconds is
+ * rounded as in env_period_end. */
 void background_every(background *b, int64_t period_us, void co_fn (*fn)(void *arg), void *arg);
 
 /* Sleeps until the deadline. Returns false, without further delay, once the stop has begun. */

@@ -11,7 +11,8 @@ static void on_trim(sched_timer *t)
     co_pool_trim(&((sched *)t->arg)->pool);
 }
 
-/* The timer only ends the worker's sleep. */
+/* The callback of the held_back timer. It does nothing, because the timer only has to wake the
+ * worker. */
 static void on_held_back(sched_timer *t)
 {
     (void)t;
@@ -158,8 +159,9 @@ bool sched_busy(const sched *s)
            (s->long_work.n_waiting && !s->held_back.at);
 }
 
-/* While levels compete, a request gets only a quantum before it joins its level's list. Otherwise
- * the level with the most requests would get the time that each has before its first yield. */
+/* Whether the running coroutine must yield. While service levels compete, a request gets only a
+ * quantum before it joins its level's list. Otherwise the level with the most requests would get
+ * the most time, because each request runs for a while before its first yield. */
 bool sched_slice_is_over(sched *s, bool hurried, int64_t now_ns)
 {
     if (!s->quantum_end_ns)
@@ -176,8 +178,8 @@ void sched_add_long_work(sched *s, co *self, int64_t now_ns)
     sched_timer_stop(s, &s->held_back);
 }
 
-/* If the remaining work is held back, the worker sleeps until that ends, or until other work comes.
- */
+/* Runs the waiting long work for one slice. If all remaining work is held back, sets a timer for
+ * the end of that delay, so that the worker can sleep. */
 void sched_run_long_work(sched *s, env *e)
 {
     long_work *w = &s->long_work;

@@ -243,7 +243,8 @@ int disk_pread(file *base, void *p, size_t n, uint64_t offset, err_info *err)
     return copy_out(base, p, n, offset, err);
 }
 
-/* Unless the page cache is modelled, a page is now and then not in memory. */
+/* Simulates a read from the page cache. If the cache is not modelled, one read in four returns 1,
+ * which means that the page is not in memory. */
 int disk_pread_nowait(file *base, void *p, size_t n, uint64_t offset, err_info *err)
 {
     sim_file *f = (sim_file *)base;
