@@ -111,8 +111,8 @@ static void co_fn stop(void *arg)
     shut_down(d);
 }
 
-/* The node has learned after its start that it must not be in its ring. A temporary node cannot
- * restart to join another. */
+/* Stops a node that has learned after its start that it must not be in its ring. This is a failure
+ * unless the node can restart to join another ring, which a temporary node cannot. */
 static void co_fn on_refusal(void *arg, const err_info *why)
 {
     daemon_process *d = arg;
@@ -125,8 +125,8 @@ static void co_fn on_refusal(void *arg, const err_info *why)
     stop(d);
 }
 
-/* A signal at the parent's death would also come when only its thread that started the node ends.
- */
+/* Stops a temporary node when its parent process has ended. It polls, because a signal at the
+ * parent's death would also come when only the thread that started the node ends. */
 static void co_fn stop_with_parent(daemon_process *d)
 {
     while (!d->stopping && !temporary_is_orphaned(&d->temporary))

@@ -4,23 +4,25 @@
 #include "runtime/memory_line.h"
 #include "server/core/node.h"
 
-/* A request that sleeps until the time of its token. It is in the worker's line only to learn of a
- * reset, or that its connection closes. */
+/* A request that sleeps until its token is due. It joins the worker's memory line only to be woken
+ * when the bucket is reset or its connection closes. */
 typedef struct token_waiter {
     memory_waiter waiter;
     const throttle *throttle;
-    unsigned resets; /* of the bucket, before the reservation */
+    unsigned resets; /* the bucket's count of resets before the reservation */
     co_event interrupted;
 } token_waiter;
 
-/* Whether the waiter's reservation no longer matters. */
+/* Whether the bucket was reset or the connection is closing, so that the waiter need not sleep
+ * on. */
 static bool is_interrupted(const token_waiter *x)
 {
     return x->throttle->bucket->resets != x->resets || x->throttle->client->closing;
 }
 
-/* Wakes an interrupted waiter. It takes no memory, so those behind it need not wait. */
-static bool retry_token(memory_waiter *w)
+/* The memory line's callback, which wakes the waiter if it is interrupted. Returns false, because
+ * the waiter takes no memory and need not delay the waiters behind it. */
+static bool wake_if_interrupted(memory_waiter *w)
 {
     token_waiter *x = container_of(w, token_waiter, waiter);
     if (is_interrupted(x))
@@ -33,7 +35,8 @@ static bool retry_token(memory_waiter *w)
 static bool co_fn await_token(const throttle *t)
 {
     env *e = t->runs_on->worker->env;
-    token_waiter x = {.waiter = {.retry = retry_token}, .throttle = t, .resets = t->bucket->resets};
+    token_waiter x = {
+        .waiter = {.retry = wake_if_interrupted}, .throttle = t, .resets = t->bucket->resets};
     if (t->client->closing)
         return false;
     co_event_init(&x.interrupted);

@@ -65,8 +65,8 @@ static tls_options of_clients(const config *c)
     return o;
 }
 
-/* Without a keystore of its own, the management port uses that of the clients. It judges
- * certificates as the client ports do. */
+/* Returns the TLS options of the management port. Without a keystore of its own, it uses the
+ * keystore of the client ports. It verifies certificates as the client ports do. */
 static tls_options of_admin(const config *c)
 {
     tls_options clients = of_clients(c);
@@ -131,7 +131,8 @@ static tls_options of_outgoing(const config *c)
     return o;
 }
 
-/* For a file of CAs that libcurl or libldap uses. The context only shows when these expire. */
+/* Returns the TLS options for a file of CA certificates that libcurl or libldap uses. The node
+ * loads the file only to report when the certificates expire. */
 static tls_options of_foreign_trust(const char *file)
 {
     return (tls_options){.truststore = file, .verify = true, .quiet = true};

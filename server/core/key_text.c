@@ -38,7 +38,7 @@ const char *key_condition(arena *a, const table *t, bytes key)
     return join(a, t, key, true);
 }
 
-/* The search for the ways to divide a text among the columns of a key. */
+/* The state of a search for the ways to split a text into the columns of a partition key. */
 typedef struct key_search {
     arena *arena;
     const table *table;
@@ -66,7 +66,8 @@ static bool read_value(key_search *x, const type *t, bytes text, bytes *ret)
     return false;
 }
 
-/* Whether the text is a value of column i, which it then stores. */
+/* Parses the text as the value of column i into x->parts. Returns false if it is no such value, or
+ * the search has used up its attempts. */
 static bool take_value(key_search *x, unsigned i, bytes text)
 {
     const type *t = x->table->partition_columns[i].type;
@@ -74,7 +75,8 @@ static bool take_value(key_search *x, unsigned i, bytes text)
            (!x->is_exact || bytes_eq_str(text, type_to_text(x->arena, t, x->parts[i], false)));
 }
 
-/* Tries each end for the value of column i, and goes on with the rest, until two keys are found. */
+/* Tries each possible end for the value of column i, and recurses on the rest of the text. Stops
+ * when two keys are found. */
 static void search_keys(key_search *x, unsigned i, bytes text)
 {
     const bool is_last = i + 1 == x->table->n_partition;

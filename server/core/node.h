@@ -33,7 +33,7 @@ struct node {
     uuid cluster_id;                /* recorded in the node's backups; zeros if it has none yet */
     int64_t first_start_us;         /* when the node chose its host ID, by the wall clock */
     bool is_new_to_release;         /* this release did not run the last generation */
-    int64_t protections_changed_us; /* protections.h; by the wall clock; 0: they never have */
+    int64_t protections_changed_us; /* wall-clock time (protections.h); 0: they never changed */
     int32_t generation;
     int64_t state_written_us; /* the timestamp of the last attempt to write stored state */
 

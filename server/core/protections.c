@@ -39,7 +39,7 @@ const protection protections[] = {
     {NULL},
 };
 
-/* Returns NULL if the setting is no protection. */
+/* Returns the protection with this key in cassandra.yaml, or NULL if there is none. */
 static const protection *protection_of(const char *key)
 {
     const protection *p = protections;
@@ -48,8 +48,9 @@ static const protection *protection_of(const char *key)
     return p->key ? p : NULL;
 }
 
-/* The parameters of a URL may differ between nodes, and so may a final slash. */
-static const char *comparable(const char *value, arena *a)
+/* Returns the value without a URL's parameters and final slashes, which may differ between
+ * nodes. */
+static const char *normalize_value(const char *value, arena *a)
 {
     size_t n = strcspn(value, "?\n");
     while (n > 1 && value[n - 1] == '/')
@@ -64,7 +65,8 @@ const char *protections_text(const config *c, arena *a)
     for (size_t i = 0; config_next(c, &i, a, &s);) {
         const protection *p = protection_of(s.name);
         if (p && s.value && *s.value && (!s.fallback || strcmp(s.value, s.fallback) != 0))
-            buf_printf(&text, "%s: %s\n", p->key, p->is_private ? "set" : comparable(s.value, a));
+            buf_printf(&text, "%s: %s\n", p->key,
+                       p->is_private ? "set" : normalize_value(s.value, a));
     }
     return buf_finish_str(&text, a);
 }

@@ -11,16 +11,16 @@
 typedef struct protection {
     const char *key;     /* in cassandra.yaml */
     const char *subject; /* such as "logins" or "backups" */
-    bool is_private;     /* only whether it is set counts; the value may differ, or be a secret */
+    bool is_private;     /* compared only as set or unset; the value may differ or be secret */
 } protection;
 
-/* Those of one subject are adjacent. A NULL key ends the array. */
+/* All protections, grouped by subject. A NULL key ends the array. */
 extern const protection protections[];
 
 /* Lists the protections that differ from their defaults, as lines of the form "key: value". */
 const char *protections_text(const config *c, arena *a);
-/* The value of a protection in such a text, which any release may have written; NULL: the default.
- */
+/* Returns the value of a protection in a text from protections_text, or NULL if it has its default.
+ * Any release may have written the text. */
 const char *protections_find(const char *text, const protection *p, arena *a);
 /* Sets n->protections_changed_us, and stores the protections if they differ from those of the last
  * start. A failure only makes the next start see the change again. */

@@ -22,7 +22,7 @@ static bool take(scanner *s, const char *word)
     return true;
 }
 
-/* Reads up to the closing quote. Two quotes stand for one. */
+/* Reads the rest of a quoted string, including the closing quote. Two quotes stand for one. */
 static bool scan_quoted(scanner *s, bytes *ret)
 {
     buf text = {0};
@@ -50,7 +50,8 @@ static bool scan_word(scanner *s, bytes *ret)
     return n > 0;
 }
 
-/* Whether the n items can make a value. A set in another order would be another key. */
+/* Whether the n items form a valid value of the type. Sets and maps must be sorted, because another
+ * order would make another key. */
 static bool are_elements_of(const type *t, const bytes *items, uint32_t n)
 {
     if (type_has_fields(t))
@@ -80,7 +81,7 @@ static bool scan_item(scanner *s, const type *t, uint32_t i, bytes *ret)
     return (type_has_fields(t) && take(s, "null")) || scan_value(s, t->args[i % t->n_args], ret);
 }
 
-/* Reads a value in brackets. */
+/* Reads a collection, tuple, user type or vector, with its brackets. */
 static bool scan_elements(scanner *s, const type *t, bytes *ret)
 {
     const bool is_list = t->kind == TYPE_LIST || t->kind == TYPE_VECTOR;
@@ -113,7 +114,7 @@ static bool scan_value(scanner *s, const type *t, bytes *ret)
            type_validate(t, *ret, &err) >= 0;
 }
 
-/* A caller may try many texts, so only the result stays in its arena. */
+/* Parses in a scratch arena and copies only the result, because a caller may try many texts. */
 bool value_from_literal(arena *a, const type *t, bytes text, bytes *ret)
 {
     arena scratch;

@@ -5,6 +5,7 @@
 #pragma once
 #include "model/type/type.h"
 
-/* `t` must have elements. The spaces between them are optional. A user type needs all its fields,
- * and a set or a map must be in ascending order. Returns false if the text is no such value. */
+/* Parses the text as a value of `t`, which must be a type with elements. Spaces between the
+ * elements are optional. A user type needs all its fields, and a set or a map must be in ascending
+ * order. Returns false if the text is not a valid value. */
 bool value_from_literal(arena *a, const type *t, bytes text, bytes *ret);

@@ -41,11 +41,12 @@ typedef struct connection {
     bool requires_login;
     bool watched; /* a coroutine monitors its unsent responses */
     size_t unsent_charged;
-    /* See client_clock_us. The second is 0 unless the clock stands. */
+    /* For client_clock_us: the total time for which the client has left answers unread, and since
+     * when it does so now, or 0. */
     _Atomic int64_t unread_us, unread_since_us;
     memory_account *account;
     unsigned paused;    /* its requests that wait for a token (throttle.h) */
-    int64_t resumed_us; /* when the last such pause ended; 0: there was none */
+    int64_t resumed_us; /* when the last wait for a token ended; 0: there was none */
 } connection;
 
 enum { RECENT_STATEMENTS = 16, RECENT_USES = 64 };
@@ -71,10 +72,10 @@ typedef struct worker {
     unsigned suspended;  /* requests that have begun to wait in the current burst (tasks.h) */
     co_mutex next_burst; /* the connections that wait for the next one, in order */
     co_mutex next_start; /* the connections that wait for fewer requests to run, in order */
-    co_event has_room;   /* for the first of them */
+    co_event has_room;   /* wakes the holder of next_start */
     list listeners;      /* connections that registered for events (native/events.c) */
     list connections;    /* of struct connection */
-    unsigned receiving;  /* the tasks whose message has not arrived whole, or that pause */
+    unsigned receiving;  /* the tasks that are still being received, or wait for a token */
     size_t memory_share; /* its part of the shared memory budget */
     buf scratch;         /* compression */
     /* The statements executed last, by ID. Most requests find theirs here without a lock. */

@@ -11,8 +11,8 @@
 enum {
     FILE_BYTES_MAX = 1 << 20,
     PAUSE_US = 2000000,    /* after each load */
-    RETRY_US = 10000000,   /* after one that failed, unless a token asks earlier */
-    PATIENCE_US = 4000000, /* of a login; drivers wait 5 seconds by default */
+    RETRY_US = 10000000,   /* after a failed load, unless a login needs one earlier */
+    PATIENCE_US = 4000000, /* how long a login waits; drivers wait 5 seconds by default */
     WAITING_MAX = 64,
 };
 #define COMMAND_TIMEOUT_S "30"
@@ -151,8 +151,8 @@ static void co_fn keep_keys(void *arg)
     }
 }
 
-/* Waits for a load that begins after now, because an earlier one may lack a new key. Without any
- * keys yet, the running load will do. */
+/* Waits for a load of the keys that begins after now, because an earlier load may lack a new key.
+ * If no keys are loaded yet, the running load is enough. */
 static int co_fn await_load(void *arg, err_info *err)
 {
     issuer *i = arg;
@@ -176,7 +176,7 @@ static int co_fn await_load(void *arg, err_info *err)
 
 /* ---- checking ---- */
 
-/* ERR_NOT_FOUND: the key is unknown. */
+/* Verifies the token's signature with the loaded keys. ERR_NOT_FOUND: its key is unknown. */
 static int verify(issuer *i, const token *t, err_info *err)
 {
     pthread_mutex_lock(&i->lock);
@@ -187,7 +187,8 @@ static int verify(issuer *i, const token *t, err_info *err)
     return r;
 }
 
-/* The claims are checked first, so another issuer's token causes no load. */
+/* Checks the claims before the signature, so that another issuer's token causes no load of the
+ * keys. */
 int co_fn issuer_check(issuer *i, const request *rq, bytes text, bytes *ret_identity)
 {
     const config *c = i->config;

@@ -47,7 +47,7 @@ static listener **listener_of(worker *w, client_port port)
 }
 
 typedef struct proxy_port {
-    client_port with; /* it opens and closes with this port */
+    client_port with; /* the client port with which it opens and closes */
     int64_t number;   /* 0: it is off */
     void co_fn (*on_accept)(void *arg, stream *s);
     const char *clients;
@@ -191,7 +191,7 @@ static bool co_fn end_connections(node *n, client_port ports, int64_t wait_us)
             break;
         if (env_mono_us(n->home) >= deadline)
             return false;
-        memory_line_wake(n->home); /* ends the pauses of their requests */
+        memory_line_wake(n->home); /* wakes the requests that wait for a token */
         env_sleep_us(n->home, 10000);
     }
     workers_visit(n, do_nothing, NULL); /* runs what the workers have posted to each other */

@@ -146,8 +146,8 @@ static const transition_absent *find_absent(const membership *m, const uuid *hos
     return NULL;
 }
 
-/* Returns a missing node that may return, or NULL. With `only_new`, it skips those that have
- * already been waited for. */
+/* Returns a missing node that is not declared dead, or NULL. With `only_new`, skips the nodes that
+ * have already been waited for. */
 static const endpoint *find_missing(const ack_round *x, bool only_new)
 {
     for (unsigned i = 0; i < x->ring->n_endpoints; i++) {
@@ -159,7 +159,7 @@ static const endpoint *find_missing(const ack_round *x, bool only_new)
     return NULL;
 }
 
-/* Says what the round waits for. `shortage` is from transfers_find_shortage. */
+/* Writes to m->progress what the round waits for. `shortage` is from transfers_find_shortage. */
 static void note_progress(membership *m, const ack_round *x, const char *shortage)
 {
     if (shortage && !x->lagging) {

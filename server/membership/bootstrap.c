@@ -62,8 +62,10 @@ static bool has_tables(const schema *s)
     return false;
 }
 
-/* A new node's schema differs from that of a ring that has tables, unless the node has already
- * pulled them as a coordinator. Roles do not show in the schema, but count as a history. */
+/* Whether the other members may have rows or roles that this node must stream. A new node's schema
+ * differs from that of a ring that has tables, unless the node has already pulled them as a
+ * coordinator. Roles do not show in the schema, so they are assumed if logins are required and the
+ * ring has a history (gossip.h). */
 static bool others_may_have_rows(const node *n, const schema *own)
 {
     const gossip *g = gossiper_state(n->gossiper);
@@ -216,8 +218,8 @@ static bool has_live_member(node *n)
     return false;
 }
 
-/* Agreement counts only with a live member. Otherwise a node without the schema would find nothing
- * to stream, and join without its data. */
+/* Waits until a member is up and all live nodes have this node's schema. Without a live member, a
+ * node that lacks the schema would find nothing to stream, and join without its data. */
 static void co_fn wait_for_schema(node *n)
 {
     while (node_is_in_cluster(n) &&
@@ -241,8 +243,9 @@ static bool is_first_seed(const node *n)
            !has_other_member(gossiper_state(n->gossiper));
 }
 
-/* Waits for a live member: a seed that was starting itself may not have known any. If all nodes
- * are empty and none may found a cluster, only the operator can end the wait, so it says how. */
+/* Waits until a member is up, because a seed that was itself starting may not have known any. If
+ * all nodes are empty and none may found a cluster, only the operator can end the wait, so the
+ * warning says how. */
 static void co_fn wait_for_others(node *n)
 {
     int64_t next_log_us = env_mono_us(n->home) + n->config->ring_delay_ms * 1000 / 3;
@@ -336,7 +339,7 @@ int co_fn bootstrap_run(node *n, err_info *err)
     if (r < 0)
         return r;
     load_stream_checkpoint(n);
-    cluster_allow_new_format(n); /* so that it can take the blocks of the others */
+    cluster_allow_new_format(n); /* so that it can store streamed blocks unchanged */
     log_info(n->home->log, "JOINING: Starting to bootstrap...");
     if (n->cluster->same_address_replace)
         membership_log_lost_rows(n->cluster->membership, &n->host_id);

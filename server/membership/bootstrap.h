@@ -18,10 +18,10 @@ bool bootstrap_is_needed(node *n);
 int co_fn bootstrap_run(node *n, err_info *err);
 
 /* Whether this node acts as a seed, which may found a ring or join a new one without streaming.
- * Call it after the shadow round. A node does not if it has found a ring with a history, may not
- * found one (founding.h), or replaces a member by its name. If a seed name resolves to several
- * addresses, they count as seeds only until a ring exists, because such a name often lists every
- * node. */
+ * Call it after the shadow round. A node does not act as a seed if it has discovered a ring with a
+ * history, may not found a ring (founding.h), or replaces a member by its name. If a seed name
+ * resolves to several addresses, they count as seeds only until a ring exists, because such a name
+ * often lists every node. */
 bool bootstrap_is_seed(const node *n);
 
 /* A node that enters a ring with tables or roles and does not stream announces that by gossip until

@@ -116,8 +116,9 @@ static void tell_clients(void *arg, ring_news news, const endpoint *e)
     events_address(arg, events[news].kind, events[news].change, e->rpc_address, e->native_port);
 }
 
-/* Release 0.7.0 cannot read SSTable format 4. Any node may go back to that release until all have
- * been upgraded. */
+/* Selects the newest SSTable format that all members can read, once cluster_allow_new_format was
+ * called. Release 0.7.0 cannot read format 4, and any node may go back to that release until all
+ * have been upgraded. */
 static void raise_format_if_due(node *n)
 {
     if (n->cluster->allows_new_format)
@@ -147,6 +148,8 @@ static void take_ring(void *arg, ring *r)
     raise_format_if_due(n);
 }
 
+/* Handles a change in gossip: compares schemas, retires this node if it was expelled, and passes
+ * the change to the safeguards. */
 static void take_change(void *arg, const gossip_change *c)
 {
     node *n = arg;
@@ -164,7 +167,8 @@ static void take_change(void *arg, const gossip_change *c)
 
 /* ---- opening ---- */
 
-/* founding_check_history finds the roles only once a second, and only on their replicas. */
+/* Whether a client has changed a role through this node, which gives the ring a history at once.
+ * founding_check_history finds the roles only once a second, and only on their replicas. */
 static bool has_history(void *arg)
 {
     const node *n = arg;

@@ -65,7 +65,8 @@ static bool has_replica_on(const replication *rep, const endpoint *e)
     return rep->strategy != STRATEGY_NETWORK_TOPOLOGY || replication_in_dc(rep, e->dc);
 }
 
-/* If no replica remains, the change has no receivers, and would succeed without streaming a row. */
+/* Refuses a change that drops the keyspace's last replica. It would have no receivers, and would
+ * succeed without streaming a row. */
 static int check_replica_remains(const ring *r, const transition *t, const keyspace *ks,
                                  const replication *rep, err_info *err)
 {
@@ -86,8 +87,9 @@ static int check_replica_remains(const ring *r, const transition *t, const keysp
                          ks->name);
 }
 
-/* A system keyspace may keep a factor that is too high, because logins in a data center need
- * system_auth there until its last node has left. */
+/* Checks that enough replicas of the keyspace remain after the change. A system keyspace may keep a
+ * replication factor that is too high, because logins in a data center need system_auth there until
+ * its last node has left. */
 static int check_keyspace(const node *n, const schema *s, const keyspace *ks, const transition *t,
                           err_info *err)
 {
@@ -141,8 +143,9 @@ static bool is_new(const endpoint *e)
     return e->status == ENDPOINT_JOINING && !e->placed;
 }
 
-/* A node with a duplicate token is left out. It refuses to join once the other owner has joined.
- * A node that needs replicas which are down is left out too, so that it delays no other. */
+/* Whether the endpoint may join as a companion in this change. A node with a duplicate token may
+ * not, and refuses to join once the token's other owner has joined. A node that needs replicas
+ * which are down may not either, so that it delays no other node. */
 static bool may_join_too(const membership *m, const ring *r, const transition *t, const endpoint *e)
 {
     bool may = is_new(e) && intent_of(m, e) == INTENT_JOIN;

@@ -165,7 +165,8 @@ int co_fn initial_tokens_adopt_host(node *n, err_info *err)
     return r;
 }
 
-/* Watches the host that this node replaces for a moment. ERR_INVALID: it is up. */
+/* Waits LIVENESS_WAIT_US to see that the host which this node replaces stays down. ERR_INVALID: it
+ * is up. */
 static int co_fn check_dead(node *n, err_info *err)
 {
     int64_t until = env_mono_us(n->home) + LIVENESS_WAIT_US;

@@ -27,6 +27,8 @@ static int cancelled(err_info *err)
     return err_set(err, ERR_CANCELLED, "This node is stopping");
 }
 
+/* Sets the flag that join_is_waiting returns, and wakes the coroutines that wait for it to
+ * change. */
 static void set_waiting(node *n, bool is_waiting)
 {
     n->cluster->join_waits = is_waiting;
@@ -147,6 +149,7 @@ static bool all_are_alive(node *n)
     return all_alive;
 }
 
+/* Waits up to PEERS_WAIT_US until all known nodes are up. */
 static void co_fn wait_for_peers(node *n)
 {
     int64_t until = env_mono_us(n->home) + PEERS_WAIT_US;

@@ -25,8 +25,8 @@ int join_finish(node *n, err_info *err);
  * meanwhile. It can be called again after a failure. ERR_INVALID: the node is in another state. */
 int co_fn node_enter_ring(node *n, err_info *err);
 
-/* Lets the start wait until a condition holds, but at most until the deadline (see
- * env_await_change). ERR_CANCELLED: the node has left the cluster. */
+/* Suspends the node's start until `holds` returns true or the deadline passes. Checks the condition
+ * as env_await_change does. ERR_CANCELLED: the node has left the cluster. */
 int co_fn join_wait_for(node *n, bool (*holds)(node *n), int64_t deadline, err_info *err);
 /* Whether a join is in a bootstrap or in join_wait_for. cluster_leave cancels those, and
  * cluster_stop_messaging waits for them. */

@@ -158,8 +158,9 @@ static void log_view_builds(node *n)
         log_info(n->home->log, "LEAVING: waiting for the build of a materialized view");
 }
 
-/* Waits until this node has built all views, or changes its state. No other node would build them
- * from its rows: the receivers may have ended their builds before those rows arrive. */
+/* Waits until this node has built all views, or its state changes. No other node would build the
+ * views from this node's rows, because the receivers may have ended their builds before those rows
+ * arrive. */
 static void co_fn await_view_builds(node *n)
 {
     const node_state state = node_get_state(n);

@@ -222,8 +222,9 @@ static bool is_done(const node *n, const transition *change)
     return (comes && cluster_is_member(n)) || (leaves && cluster_has_left(n));
 }
 
-/* A join retries by itself, so it begins only when it has its sources. While it waits, it costs the
- * ring nothing, and does not keep the operator from removing or replacing the dead nodes. */
+/* Fails a new join whose sources are down. A join retries by itself. While it waits to begin, it
+ * costs the ring nothing, and does not keep the operator from removing or replacing the dead
+ * nodes. */
 static int check_can_begin(const membership *m, const transition *change, err_info *err)
 {
     const bool is_new_join = change->kind == TRANSITION_JOIN && !is_done(m->node, change) &&
@@ -258,7 +259,7 @@ static int co_fn begin(membership *m, const transition *change, transition *ret,
     if (!resumed && change->kind == TRANSITION_LEAVE &&
         (r = membership_check_leaving(m, m->intent == INTENT_LEAVE_FORCED, err)) < 0)
         return r;
-    if ((r = check_can_begin(m, change, err)) < 0) /* ending the previous one takes time */
+    if ((r = check_can_begin(m, change, err)) < 0) /* ending the last change took time */
         return r;
     *ret = resumed ? m->acceptor.known : *change;
     ret->step = STEP_STREAMING;
@@ -312,7 +313,7 @@ static void co_fn follow(membership *m, const transition *change)
     if (!is_companion(m, change))
         return;
     REACHED("a node joins or leaves in the change of another");
-    if (!m->leading) /* its own last attempt may have had to wait */
+    if (!m->leading) /* clears the reason why its own last attempt had to wait */
         m->progress[0] = 0;
     statuses_begin(m, change->kind, &n->host_id);
     while (is_companion(m, change) && !membership_is_stopping(m) && !n->cluster->expelled)
@@ -321,7 +322,7 @@ static void co_fn follow(membership *m, const transition *change)
         gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
 }
 
-/* A joining node keeps its requested change, because it retries. */
+/* Resets the leader's state. A joining node keeps m->requested, because it retries the change. */
 void membership_end_leading(membership *m)
 {
     must(m->leading);

@@ -77,10 +77,11 @@ const transition *membership_newest(const membership *m);
 /* A message that says what this node's change is waiting for, also between the attempts of a join;
  * "" if there is none. */
 const char *membership_progress(const membership *m);
-/* Describes the change that this node wants to begin, such as "/10.0.0.4 joins", while that message
- * says why it cannot. Otherwise returns NULL. A change of replication is not described. */
+/* Describes the change that this node wants to begin, such as "/10.0.0.4 joins", while
+ * membership_progress says why it cannot begin. Otherwise returns NULL. A change of replication is
+ * not described. */
 const char *membership_waiting_change(const membership *m);
-/* Makes the error that message, until the change advances or ends. */
+/* Makes membership_progress return the error's text, until the change advances or ends. */
 void membership_note_wait(membership *m, const err_info *why);
 /* How much the receivers of that change have streamed, and how much they must stream in total. Both
  * are 0 while that is not known. */

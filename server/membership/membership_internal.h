@@ -24,7 +24,7 @@ struct membership {
     char progress[sizeof((err_info *)0)->text + 80];
     struct {
         uint64_t hash;  /* of `progress`, as membership_log_progress last saw it */
-        int64_t due_us; /* when it logs that text */
+        int64_t due_us; /* when that text is logged next */
     } progress_log;
     ring_change_text requested; /* the change that this node wants to begin; "": none */
     /* The hosts that did not acknowledge the last step. */
@@ -35,7 +35,7 @@ struct membership {
         bool runs, done;
         unsigned n_skipped; /* see gained_stream */
         uuid skipped[TRANSITION_ABSENT_MAX];
-        err_info obstacle;  /* why its stream cannot begin yet */
+        err_info obstacle;  /* why the stream cannot begin yet */
         err_info why;       /* set if it failed */
         stream_share share; /* once it is done */
     } transfer;
@@ -50,7 +50,7 @@ struct membership {
         int64_t backoff_us, not_before_us; /* retry delay after a cancelled change */
         err_info failure;                  /* of this node's last attempt */
         int64_t next_log_us;
-        uint64_t logged; /* the hash of the reason for waiting that the log has; 0: none */
+        uint64_t logged; /* the hash of the last logged reason for waiting; 0: none */
     } replication;
 };
 
@@ -70,7 +70,7 @@ static inline int64_t membership_write_timeout_us(const membership *m)
 
 /* Logs m->progress once it has been the same for a moment, and then periodically. */
 void membership_log_progress(membership *m);
-/* Forgets what belongs to the change that this node has led. */
+/* Resets the state of the change that this node has led. */
 void membership_end_leading(membership *m);
 
 /* Whether the leader of the newest record is alive, and has not restarted since it proposed it. */
@@ -131,7 +131,7 @@ bool acks_use_accepted(membership *m);
 bool acks_have_new_absent(const membership *m);
 /* Marks a host as permanently dead, so that no step waits for it. */
 void acks_mark_dead(membership *m, const uuid *host);
-/* Whether the host is so marked, or the change removes or replaces it. */
+/* Whether acks_mark_dead has marked the host, or the change removes or replaces it. */
 bool acks_is_declared_dead(const membership *m, const transition *t, const uuid *host);
 /* Marks a host that may have rows which the receivers have not got. */
 void acks_mark_skipped(membership *m, const uuid *host);
@@ -143,7 +143,8 @@ bool acks_has_missed_ranges(const membership *m, const uuid *host);
  * newer record has arrived. ERR_UNAVAILABLE: too many nodes are down. ERR_CANCELLED: this node is
  * stopping, or was expelled. Errors of companions_check. */
 int co_fn acks_wait(membership *m, uint64_t epoch, err_info *err);
-/* Sets that ERR_UNAVAILABLE. `progress` begins with "waiting for". */
+/* Sets and returns the ERR_UNAVAILABLE for too many down nodes. `progress` begins with "waiting
+ * for". */
 int acks_fail_for_down_nodes(const char *progress, err_info *err);
 int co_fn acks_handle(void *arg, request *rq, const message *q, buf *reply);
 
@@ -164,7 +165,8 @@ int transfers_handle(void *arg, request *rq, const message *q, buf *reply);
  * no host that is declared dead. */
 const char *transfers_find_shortage(const membership *m, const ring *r, const bool *missing,
                                     arena *a);
-/* ERR_UNAVAILABLE: a join that began now would have such a shortage. */
+/* Returns ERR_UNAVAILABLE if a join that began now would have too few sources
+ * (transfers_find_shortage). */
 int transfers_check_join(const membership *m, const transition *join, err_info *err);
 /* Whether the change may not end without this host. A receiver also waits for the only replica in
  * its data center, which alone may have a write at LOCAL_QUORUM. */

@@ -108,7 +108,7 @@ static int decode(const report_round *x, bytes body, peer_report *p)
     p->position.generation = (int32_t)rd_be32(&in);
     p->position.checkpoint = rd_vint(&in);
     p->absence_s = (uint32_t)rd_vint(&in);
-    p->n_up = rd_left(&in) == 1 ? rd_u8(&in) : 1; /* a starting node is not told */
+    p->n_up = rd_left(&in) == 1 ? rd_u8(&in) : 1; /* not sent to a starting node */
     p->tables = arena_array(x->arena, overdue_table, rd_left(&in) / TABLE_BYTES_MIN + 1);
     while (rd_left(&in) && !in.bad) {
         overdue_table *t = &p->tables[p->n_tables++];

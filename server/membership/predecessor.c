@@ -59,8 +59,8 @@ static int64_t last_sign_of_life(const member *m)
     return m ? (int64_t)m->generation << 32 | m->heartbeat : 0;
 }
 
-/* Watches the host's heartbeat, once gossip has had time to spread its old ones. ERR_INVALID: the
- * host is alive. */
+/* Checks that the host's heartbeat stays the same for WATCH_US, after gossip has had SPREAD_US to
+ * deliver its last heartbeats. ERR_INVALID: the host is alive. */
 static int co_fn check_silent(node *n, uuid host, err_info *err)
 {
     const gossip *g = gossiper_state(n->gossiper);
@@ -122,8 +122,9 @@ static int check_keyspace(const node *n, const ring *r, const keyspace *ks, cons
     return 0;
 }
 
-/* A power failure may lose the writes that were not synced, and mostly leaves no sign of that. So a
- * torn commit log is no reason to refuse, and its member waits for this replacement. */
+/* Whether the endpoint may lack rows for another reason than a torn commit log. A power failure may
+ * lose the writes that were not synced, and mostly leaves no sign of that. So a torn commit log is
+ * no reason to refuse the replacement, for which that endpoint is waiting. */
 static bool lacks_synced_rows(const node *n, const endpoint *e)
 {
     const member *m = gossip_find_host(gossiper_state(n->gossiper), e->host_id);

@@ -23,7 +23,8 @@ static bool is_replication_change(const transition *t)
 
 /* ---- keyspaces that wait ---- */
 
-/* The keyspace's change to a replication, without the receivers that this leader has skipped. */
+/* Checks that enough replicas are up for the keyspace to change to the replication `to`. The
+ * receivers that this leader has skipped do not count. */
 static int check_replicas(const membership *m, const keyspace *ks, const replication *to,
                           err_info *err)
 {
@@ -172,8 +173,9 @@ static const endpoint *first_leader(const ring *r)
     return first;
 }
 
-/* A change that fails again and again must leave time for others, such as a join that adds disk
- * space. Every node sees the cancellations, so they all pause. */
+/* Sets the retry delay when a change of replication has ended, and doubles it after each failure. A
+ * change that keeps failing must leave time for others, such as a join that adds disk space. Every
+ * node sees the cancellations, so they all pause. */
 static void note_outcome(membership *m)
 {
     const transition *t = &m->acceptor.known;
@@ -216,7 +218,7 @@ static void hide_waiting(membership *m)
     m->replication.logged = 0;
 }
 
-/* Says why a change that has enough nodes does not run. */
+/* Returns the reason why a change of replication does not run, although enough nodes are up. */
 static const char *describe_delay(const membership *m, const transition *change, arena *a)
 {
     const char *down = readiness_list_down(m->node->ring, a);

@@ -169,6 +169,7 @@ static void co_fn end_node(void *arg)
         node_retire(n, NULL);
 }
 
+/* Stores the refusal, waits until the node has left NODE_ANNOUNCED, and then spawns end_node. */
 static void co_fn act_on_refusal(safeguards *s)
 {
     const node *n = s->node;
@@ -180,6 +181,8 @@ static void co_fn act_on_refusal(safeguards *s)
     env_spawn(n->home, end_node, s);
 }
 
+/* Runs the periodic checks and writes the checkpoints, until the node leaves the cluster or is
+ * refused. */
 static void co_fn watch(void *arg)
 {
     safeguards *s = arg;

@@ -43,7 +43,7 @@ struct safeguards {
     data_position position;
     int64_t last_up_us;      /* the last time at which the node is known to have run */
     vec(absence) absences;   /* counted by earlier runs */
-    vec(seen_position) seen; /* by earlier runs */
+    vec(seen_position) seen; /* as recorded by earlier runs */
     uint64_t logged_edition; /* the manifest's edition, as of the last checkpoint */
     /* A copy from before this time may contain truncated or deleted rows. As of the last
      * checkpoint. */
@@ -72,7 +72,7 @@ struct safeguards {
     err_info why;
 };
 
-/* Whether the checks keep a table's deleted rows from returning. */
+/* Whether the safeguards apply to the table, and so keep its deleted rows from returning. */
 static inline bool safeguards_protect(const node *n, const table *t)
 {
     return keyspace_is_replicated(t->in) && !table_is_cdc_log(t) &&
@@ -92,8 +92,8 @@ void co_fn checkpoint_write(safeguards *s, bool last);
 bool checkpoint_shows_rollback(const safeguards *s);
 /* How long this node has run without a heartbeat from a peer, in this run and in earlier ones. */
 int64_t checkpoint_absence_s(const safeguards *s, const member *m);
-/* The latest position of a peer that this node has seen, in this run or an earlier one, of the
- * generations below `limit`. Zeros: there is none. */
+/* Returns the latest position of a peer that this node has seen, in this run or an earlier one.
+ * Only generations below `limit` count. Returns zeros if there is none. */
 data_position checkpoint_last_seen(const safeguards *s, const member *m, int64_t limit);
 
 /* ---- peer_report.c: what a peer knows of this node ---- */

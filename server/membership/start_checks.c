@@ -121,7 +121,7 @@ int start_check_generation(const safeguards *s, const char *source, err_info *er
 
 /* An absence of this node that exceeds a table's gc_grace_seconds. */
 typedef struct overrun {
-    const char *peer; /* that has run for longest without this node */
+    const char *peer; /* the peer that has run longest without this node */
     int64_t absence_s;
     int32_t gc_grace_s;
     bool is_purged; /* some peer has purged a tombstone of that time */
@@ -298,7 +298,8 @@ static int co_fn record_losses(const safeguards *s, range_cause cause, err_info 
     return r < 0 ? r : holdings_save(c, err);
 }
 
-/* A single node has no replica from which to fetch the writes of a damaged segment. */
+/* Records a data loss for every table if the commit log was damaged. It is for a single node, which
+ * has no replica from which to fetch the lost writes. */
 static int co_fn record_lost_segment(const safeguards *s, err_info *err)
 {
     const node *n = s->node;

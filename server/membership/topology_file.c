@@ -48,6 +48,7 @@ static void co_fn check_file(topology_file *f)
     arena_done(&a);
 }
 
+/* Checks the topology file now, and then periodically until the node leaves the cluster. */
 static void co_fn watch(void *arg)
 {
     topology_file f = {.node = arg};

@@ -18,12 +18,12 @@ enum { PREPARE_AGAIN_US = 2000000, KEYSPACES_NAMED = 4 };
 
 typedef struct moving_range {
     const ring *before, *after;
-    const keyspace *ks; /* the first of those with this replication */
+    const keyspace *ks; /* the first keyspace with this replication */
     const replication *old, *new;
-    bool is_expendable; /* a change does not wait for its replicas */
+    bool is_expendable; /* a change does not wait for the keyspace's replicas */
     uint16_t old_replicas[RING_NODES_MAX], new_replicas[RING_NODES_MAX];
     unsigned n_old, n_new;
-    bool all_receive; /* in a change of replication, those that stay compare too */
+    bool all_receive; /* in a change of replication, the replicas that stay receive too */
 } moving_range;
 
 typedef void range_visitor(void *arg, const moving_range *x);
@@ -64,8 +64,8 @@ static void set_keyspace(moving_range *x, const coordinator *c, const keyspace *
     x->is_expendable = coordinator_is_expendable(c, ks->name) && x->old == x->new;
 }
 
-/* Returns the first keyspace in which the same ranges move as in the i-th one, which *x describes.
- * Most keyspaces have the same replication. */
+/* Returns the index of the first keyspace in which the same ranges move as in keyspace i, which *x
+ * describes. Most keyspaces have the same replication. */
 static unsigned find_first_alike(const coordinator *c, const schema *s, unsigned i,
                                  const moving_range *x)
 {
@@ -99,20 +99,21 @@ static void visit_moving(const node *n, const ring *r, range_visitor *visit, voi
     schema_unref(s);
 }
 
-/* ---- their sources ---- */
+/* ---- the sources of moving ranges ---- */
 
 typedef struct source_check {
     const membership *m;
     const bool *missing;
     const transition *change;
     bool enough;
-    bool *is_awaited; /* by endpoint: a missing replica of a range that has too few */
+    bool *is_awaited; /* by endpoint: a missing replica of a range with too few sources */
 } source_check;
 
-/* How many old replicas of a range may be missing. They must not form a quorum, which could
- * acknowledge writes without the new replicas. Streaming also needs a majority of them, unless it
- * compares all of them, as a change of replication does, or copies a live node that leaves. */
-static unsigned most_missing(const source_check *s, const moving_range *x, unsigned n_old)
+/* Returns how many old replicas of a range may be missing. The missing ones must not form a quorum,
+ * which could acknowledge writes without the new replicas. Streaming also needs a majority of the
+ * old replicas, unless it compares all of them, as a change of replication does, or copies from a
+ * live node that leaves. */
+static unsigned max_missing_replicas(const source_check *s, const moving_range *x, unsigned n_old)
 {
     bool has_predecessors = s->change->kind == TRANSITION_LEAVE && x->n_new == x->n_old;
     for (unsigned i = 0; i < x->n_old; i++)
@@ -123,8 +124,9 @@ static unsigned most_missing(const source_check *s, const moving_range *x, unsig
     return needs_majority ? (n_old - 1) / 2 : n_old / 2;
 }
 
-/* A dead node that is being removed never blocks the change by itself: rows that only it had are
- * lost. It counts as a missing source, but not as part of a quorum. */
+/* Clears s->enough if too many old replicas of the range are missing. A dead node that is being
+ * removed never blocks the change by itself, because rows that only it had are lost. It counts as a
+ * missing source, but not as part of a quorum. */
 static void check_sources(void *arg, const moving_range *x)
 {
     source_check *s = arg;
@@ -141,7 +143,7 @@ static void check_sources(void *arg, const moving_range *x)
         else if (s->missing[old[i]])
             old[n_awaited++] = old[i];
     }
-    if (!n_awaited || n_awaited + n_dead <= most_missing(s, x, n_old))
+    if (!n_awaited || n_awaited + n_dead <= max_missing_replicas(s, x, n_old))
         return;
     s->enough = false;
     for (unsigned i = 0; i < n_awaited; i++)
@@ -177,8 +179,8 @@ const char *transfers_find_shortage(const membership *m, const ring *r, const bo
     return names ? readiness_describe_awaited(r, check.is_awaited, names, a) : NULL;
 }
 
-/* Flags the endpoints that are down. Returns NULL if all are up. */
-static bool *find_down(const ring *r, arena *a)
+/* Returns a flag for each endpoint that says whether it is down, or NULL if all are up. */
+static bool *flag_down_endpoints(const ring *r, arena *a)
 {
     bool *is_down = arena_array(a, bool, r->n_endpoints), is_any_down = false;
     for (unsigned i = 0; i < r->n_endpoints; i++)
@@ -192,7 +194,7 @@ int transfers_check_join(const membership *m, const transition *join, err_info *
     const char *shortage = NULL;
     arena a;
     arena_init(&a, 1024);
-    const bool *is_down = find_down(now, &a);
+    const bool *is_down = flag_down_endpoints(now, &a);
     if (is_down) {
         transition t = *join;
         t.step = STEP_STREAMING;
@@ -207,8 +209,9 @@ int transfers_check_join(const membership *m, const transition *join, err_info *
     return shortage ? ERR_UNAVAILABLE : 0;
 }
 
-/* A receiver also waits for the sources in its own data center (stream_plan.h). If it has old rows,
- * it waits for a missing replica unless a live one is complete (coordinator/recovery/discard.c). */
+/* Clears s->enough if a receiver of the range would wait for a missing replica. A receiver waits
+ * for the sources in its own data center (stream_plan.h). If it has old rows, it also waits for any
+ * missing replica unless a live one is complete (coordinator/recovery/discard.c). */
 static void check_receivers(void *arg, const moving_range *x)
 {
     source_check *s = arg;
@@ -229,8 +232,8 @@ static void check_receivers(void *arg, const moving_range *x)
     }
 }
 
-/* The other nodes that are down count too. A change may need only one of two dead nodes, and would
- * otherwise block the removal of both. */
+/* Counts the other nodes that are down as missing too. A change may need only one of two dead
+ * nodes, and would otherwise block the removal of both. */
 bool transfers_depend_on(const membership *m, const ring *r, const uuid *host)
 {
     bool missing[RING_NODES_MAX];
@@ -248,7 +251,7 @@ bool transfers_depend_on(const membership *m, const ring *r, const uuid *host)
     return depends;
 }
 
-/* ---- their receivers ---- */
+/* ---- the receivers of moving ranges ---- */
 
 /* What a node gains in a change, by ascending importance. */
 typedef enum gain { GAINS_NOTHING, GAINS_EXPENDABLE, GAINS_DATA } gain;
@@ -256,7 +259,7 @@ typedef enum gain { GAINS_NOTHING, GAINS_EXPENDABLE, GAINS_DATA } gain;
 typedef struct gains {
     arena arena;
     gain *of;               /* by endpoint */
-    const char **keyspaces; /* by endpoint: one in which it gains that much */
+    const char **keyspaces; /* by endpoint: a keyspace in which it has that gain */
 } gains;
 
 static void note_gains(void *arg, const moving_range *x)
@@ -331,8 +334,9 @@ static bool is_transfer_wanted(const membership *m)
            t->first_epoch == m->transfer.change;
 }
 
-/* Returns 1 if there was old data. A joining node retries, as its streams do. The leader learns why
- * an attempt has failed. */
+/* Deletes this node's old rows in the ranges that it gains, and returns 1 if there were any. A
+ * joining node retries after an error, as its streams do. Stores the error of each attempt for the
+ * leader's polls. */
 static int co_fn delete_old_data(membership *m, err_info *err)
 {
     node *n = m->node;
@@ -349,8 +353,9 @@ static int co_fn delete_old_data(membership *m, err_info *err)
                    "The topology change that these ranges were streamed for has ended");
 }
 
-/* Recent writes were deleted with the old data. Their other replicas have them after a write
- * timeout, and a comparison finds those that the sender has missed. */
+/* Deletes old data in the gained ranges, and then streams them. The deletion also removes recent
+ * writes, so the stream then begins after a write timeout. The other replicas have those writes by
+ * then, and a comparison finds any that the sender has missed. */
 static int co_fn receive_ranges(membership *m, err_info *err)
 {
     node *n = m->node;
@@ -412,8 +417,9 @@ static const err_info *find_obstacle(const membership *m)
     return m->transfer.obstacle.code ? &m->transfer.obstacle : NULL;
 }
 
-/* The leader polls until the transfer is done. A failure is reported once; the next poll restarts
- * the transfer. ERR_BOOTSTRAPPING says what the transfer waits for. */
+/* Answers the leader, which polls until this node's transfer is done. A failure is reported once,
+ * and the next poll restarts the transfer. The text of ERR_BOOTSTRAPPING says what the transfer
+ * waits for. */
 int transfers_handle(void *arg, request *rq, const message *q, buf *reply)
 {
     membership *m = arg;
@@ -461,8 +467,8 @@ typedef struct receivers {
     stream_share streamed;
 } receivers;
 
-/* Makes *first the earlier of the two, so that the message does not depend on the order of the
- * answers. Returns whether that is e. */
+/* Sets *first to `e` if it is NULL or comes later in the ring's endpoints, so that the message does
+ * not depend on the order of the answers. Returns whether *first is now `e`. */
 static bool keep_first(const endpoint **first, const endpoint *e)
 {
     if (!*first || e < *first)
@@ -485,10 +491,11 @@ static void take_answer(receivers *x, const endpoint *e, bytes answer)
     }
 }
 
-/* The removal of a dead node and a change of replication go on if a receiver is down, because that
- * one may never return. If it does, it fetches those ranges before it answers reads. In any other
- * change, the sender may have the only copy, which no fetch would find later. So a decommission
- * goes on only without a node that gains nothing but expendable keyspaces. */
+/* Marks a receiver that is down as skipped if the change may go on without it, and returns whether
+ * it is marked. The removal of a dead node and a change of replication go on, because the receiver
+ * may never return. If it does, it fetches its ranges before it answers reads. In any other change,
+ * the sender may have the only copy, which no fetch would find later. So a decommission skips only
+ * a node that gains nothing but expendable keyspaces. */
 static bool skip_receiver(const receivers *x, const endpoint *e)
 {
     const transition *t = &x->ring->change;
@@ -542,7 +549,8 @@ static void co_fn poll_receiver(void *arg, unsigned i)
     arena_done(&a);
 }
 
-/* Whether too few nodes remain for the factor of a keyspace that is not expendable. */
+/* Whether the change leaves too few nodes for the replication factor of a keyspace that is not
+ * expendable. */
 static bool loses_replicas(const node *n, const ring *r)
 {
     uint16_t list[RING_NODES_MAX];
@@ -578,7 +586,8 @@ static const char *gained_keyspace(const receivers *x, const endpoint *e)
     return x->gains.keyspaces[e - x->ring->endpoints];
 }
 
-/* Names the receiver that most needs the operator's attention. */
+/* Writes to m->progress which receiver the change waits for. It prefers one that is down, then one
+ * that is blocked, then one that is busy. */
 static void note_progress(const receivers *x)
 {
     membership *m = x->m;
@@ -648,7 +657,8 @@ static bool blocks_removal(const receivers *x)
            transfers_depend_on(m, x->ring, &m->dead_host);
 }
 
-/* Fails if a receiver stays down for longer than ring_delay. */
+/* Polls the receivers until all have streamed their ranges. Returns 1 if a newer record has
+ * arrived. Fails if a receiver stays down for longer than ring_delay and cannot be skipped. */
 static int co_fn wait_for_receivers(receivers *x, uint64_t epoch, err_info *err)
 {
     membership *m = x->m;

@@ -110,8 +110,9 @@ static bool shares_a_range(const ring *r, const replication *rep)
     return false;
 }
 
-/* Call it for a repair that has found no range to compare. That is a success if this node is the
- * only replica of its ranges, or has none of them, but not if the rows are out of reach. */
+/* Decides the result of a repair that has found no range to compare. It succeeds if this node is
+ * the only replica of its ranges, or has no ranges. It fails if the keyspace has no replicas, or
+ * the other replicas are all down or excluded. */
 static int check_nothing_to_repair(admin_request *q, const repair_request *wanted)
 {
     const ring *r = request_ring(q);

@@ -188,6 +188,7 @@ static void co_fn sample_once(const sample_job *j)
     schema_unref(s);
 }
 
+/* Takes a sample at each interval until the job is stopped, and then frees the job. */
 static void co_fn run_job(void *arg)
 {
     sample_job *j = arg;

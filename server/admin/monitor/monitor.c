@@ -17,7 +17,7 @@ enum { STEP_US = HISTORY_STEP_S * 1000000, EARLY_US = 500000 };
 typedef struct sampler {
     monitor *monitor;
     node_figures before, now;
-    char interface[IF_NAMESIZE]; /* of listen_address */
+    char interface[IF_NAMESIZE]; /* the network interface that has listen_address */
     int64_t before_us, time_s;
     int result; /* of the last write */
     err_info err;

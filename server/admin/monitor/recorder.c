@@ -184,6 +184,8 @@ static json_t *co_fn judge(admin_request *q)
     return verdict_for_journal(q, of_all);
 }
 
+/* Periodically evaluates the node's health, and records the findings in the journal. The pause
+ * grows with the time that an evaluation takes. */
 static void co_fn record_findings(void *arg)
 {
     monitor *m = arg;
@@ -337,7 +339,7 @@ static void remove_keys(json_t *entries)
         json_object_del(json_array_get(entries, i), "key");
 }
 
-/* The findings that an earlier release has recorded have none. */
+/* Adds the runbook to each finding that lacks one, because an earlier release has recorded it. */
 static void add_runbooks(json_t *entries)
 {
     for (size_t i = 0; i < json_array_size(entries); i++) {
@@ -365,7 +367,7 @@ int co_fn admin_events(admin_request *q)
     remove_keys(json_object_get(q->json, "findings"));
     remove_keys(json_object_get(q->json, "events"));
     add_runbooks(json_object_get(q->json, "findings"));
-    /* Of two nodes, only one can see that the other is down. */
+    /* If only two nodes answer, it is normal that only one reports the other as down. */
     if (request_ring(q)->n_endpoints - json_array_size(x.missing) > 2) {
         journal_name_lone_observers(json_object_get(q->json, "findings"));
         journal_name_lone_observers(json_object_get(q->json, "events"));

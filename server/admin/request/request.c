@@ -40,8 +40,9 @@ json_t *request_answer_list(admin_request *q, const char *name)
     return json_object_get(q->json, name);
 }
 
-/* A local program connects from an interface's address, also to another loopback address. A service
- * mesh's sidecar forwards remote callers from one such as 127.0.0.6. */
+/* Whether the caller runs on this machine. A local program connects from the address of an
+ * interface, even to another loopback address. A service mesh's sidecar forwards remote callers
+ * from an address such as 127.0.0.6, so that counts only with admin_trust_all_loopback. */
 bool request_is_local(const admin_request *q)
 {
     if (!q->connection)

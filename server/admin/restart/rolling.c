@@ -50,7 +50,8 @@ static void co_fn store(const run *r)
                  err.text);
 }
 
-/* ERR_CANCELLED as soon as the run is cancelled or this node stops. */
+/* Sleeps for the given time. Returns ERR_CANCELLED as soon as the run is cancelled or this node
+ * stops. */
 static int co_fn pause_for(const run *r, int64_t us)
 {
     admin *a = r->admin;

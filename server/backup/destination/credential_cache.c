@@ -12,13 +12,13 @@ enum { RETRY_MS = 10000, STOP_CHECK_S = 1, PATIENCE_US = 25000000 };
 
 struct credential_cache {
     env *env;
-    pthread_cond_t fetched; /* is_fetching has become false */
-    pthread_mutex_t lock;   /* of all that follows; not held during a fetch */
+    pthread_cond_t fetched; /* signalled when is_fetching becomes false */
+    pthread_mutex_t lock;   /* guards the members below; not held during a fetch */
     arena strings;
     s3_credentials held; /* key_id is NULL if there are none */
     uint64_t revision;   /* of the source at the last attempt */
     bool is_fetching;
-    uint64_t attempts; /* that have ended */
+    uint64_t attempts; /* the number of fetches that have ended */
     err_info failure;  /* of the last attempt; its code is 0 after a success */
     /* The last series of attempts that found the service unavailable, by the monotonic clock. */
     int64_t outage_begun_us, outage_seen_us;
@@ -48,7 +48,8 @@ static int64_t now_ms(const credential_cache *c)
     return env_now_us(c->env) / 1000;
 }
 
-/* Credentials without an expiry time are valid until the bucket says otherwise. */
+/* Whether the cache holds credentials that have not expired. Credentials without an expiry time are
+ * valid until the bucket refuses them. */
 static bool is_valid(const credential_cache *c)
 {
     return c->held.key_id && (!c->held.expires_ms || now_ms(c) < c->held.expires_ms);
@@ -92,8 +93,8 @@ static void hold(credential_cache *c, const credential_source *s, const s3_crede
         postpone_renewal(c);
 }
 
-/* Call it before c->failure is replaced. After a long time without an attempt, the outage may be
- * another one. */
+/* Extends the current outage by a failed attempt, or begins a new outage if the last attempt ended
+ * differently or long ago. Call it before c->failure is replaced. */
 static void note_outage(credential_cache *c, int64_t attempt_begun_us)
 {
     if (c->failure.code != ERR_UNAVAILABLE || attempt_begun_us - c->outage_seen_us > PATIENCE_US)
@@ -101,8 +102,8 @@ static void note_outage(credential_cache *c, int64_t attempt_begun_us)
     c->outage_seen_us = env_mono_us(c->env);
 }
 
-/* Makes one attempt, and releases the lock during it. An attempt that its task has stopped says
- * nothing about the service, so it does not count. */
+/* Makes one attempt to fetch credentials, and releases the lock meanwhile. An attempt that fails
+ * because its task was stopped says nothing about the service, so it is not counted. */
 static void renew(credential_cache *c, credential_source *s, arena *a)
 {
     s3_credentials fetched;
@@ -136,9 +137,9 @@ static void await_fetch(credential_cache *c)
     pthread_cond_clockwait(&c->fetched, &c->lock, CLOCK_MONOTONIC, &until);
 }
 
-/* Returns once the cache has credentials to serve. The caller holds the lock. Those that were just
- * issued are served even if they seem expired, because the node's clock may be ahead. The previous
- * ones are served during a renewal, unless the bucket has refused them. */
+/* Returns once the cache has credentials to serve. The caller holds the lock. Newly issued
+ * credentials are served even if they seem expired, because the node's clock may be ahead. The
+ * previous credentials are served during a renewal, unless the bucket has refused them. */
 static int make_ready(credential_cache *c, credential_source *s, arena *a, err_info *err)
 {
     for (const uint64_t before = c->attempts; !atomic_load(s->stop);) {

@@ -36,7 +36,7 @@ struct s3_client {
     arena secrets;
     s3_credentials credentials;
     credential_cache *cache;
-    bool uses_cache; /* the credentials have come from it */
+    bool uses_cache; /* the credentials have come from the credential cache */
     buf xml;
 };
 
@@ -312,7 +312,7 @@ static int get_with_retries(s3_client *c, const s3_credentials *found, err_info 
     }
 }
 
-/* Loads the credentials at first, and again before they expire. */
+/* Loads the credentials on first use, and again before they expire. */
 static int load_credentials(s3_client *c, err_info *err)
 {
     const driver *d = c->driver;

@@ -41,7 +41,8 @@ static int64_t last_failure_ms(const backups *b)
     return time_if_past(b->node, b->outcome.failed_ms);
 }
 
-/* Raises a time of the outcome. A time in the future yields to any other. */
+/* Raises *known_ms, a time in the backup outcome, to `ms` if that is later. A time in the future
+ * counts as earlier than any other. */
 static void advance(backups *b, int64_t *known_ms, int64_t ms)
 {
     if (time_if_past(b->node, ms) <= time_if_past(b->node, *known_ms))
@@ -84,7 +85,8 @@ void outcome_encode(node *n, buf *out)
     buf_vint(out, (uint64_t)b->outcome.succeeded_ms);
 }
 
-/* Release 0.6.0 omits the last success. Its newest backup is complete if no failure follows it. */
+/* Merges the backup outcome that another node has sent into this node's. Release 0.6.0 omits the
+ * time of the last success. Its newest backup then counts as complete if no failure follows it. */
 void outcome_merge(node *n, reader *in)
 {
     backups *b = n->backups;
@@ -126,7 +128,7 @@ void co_fn outcome_save(backups *b)
 }
 
 /* A new node has taken part in no backup. It reads the destination once, as soon as it knows which
- * backups there are its cluster's. */
+ * of the backups there belong to its cluster. */
 void co_fn outcome_learn(void *arg)
 {
     backups *b = arg;

@@ -25,7 +25,7 @@ typedef struct shipper {
     uuid host;        /* whose log it continues */
     uint64_t next;    /* the number of the next segment; 0 until the destination was listed */
     int64_t since_ms; /* see log_receipt_start */
-    /* The start and the gaps of the log that it has found in the destination. */
+    /* The start and the gaps of this node's log, as found in the destination. */
     log_status found;
     log_gap found_gaps[LOG_GAPS_MAX];
     _Atomic int64_t until_ms; /* of the last status */
@@ -64,8 +64,9 @@ static bool knows_next_number(const shipper *s)
     return s->next && uuid_eq(s->host, s->node->host_id) && !s->history.replaced_ms;
 }
 
-/* Every later status repeats what the destination has recorded, so complete periods stay so. */
-static void keep_found(shipper *s, const log_status *found)
+/* Remembers the start and the gaps of the status found in the destination. Every later status
+ * repeats them, so that complete periods stay complete. */
+static void remember_found_status(shipper *s, const log_status *found)
 {
     s->found = (log_status){found->next ? found->since_ms : s->since_ms, .gaps = s->found_gaps};
     log_status_add_gaps(&s->found, found);
@@ -81,7 +82,7 @@ static int co_fn find_next_number(shipper *s)
     int r = task_run(&s->task, host_log_read, &log);
     if (r < 0 || (r = log_receipt_check(&s->task, &log, &s->since_ms)) < 0)
         return r;
-    keep_found(s, &log.status);
+    remember_found_status(s, &log.status);
     log_history_continue(&s->history, &log.status);
     if (log.status.until_ms <= node_now_ms(s->node))
         s->until_ms = MAX(s->until_ms, log.status.until_ms);
@@ -128,7 +129,8 @@ static int put_segment(backup_task *t, void *arg)
     return r;
 }
 
-/* The receipt is written before the archiver may delete the segment. */
+/* Uploads one segment, and then writes its receipt. The archiver may delete the segment only after
+ * that. */
 static int co_fn upload_segment(shipper *s, void *arg)
 {
     segment_upload *u = arg;
@@ -152,14 +154,16 @@ static bool is_new(const node *n)
     return env_now_us(n->home) - n->first_start_us < MEETING_US;
 }
 
-/* A new node that stops before it has met its cluster would be taken for another cluster. */
+/* Whether the node is stopping before it has met its cluster. Its uploads would then be taken for
+ * those of another cluster. */
 static bool has_failed_to_join(node *n)
 {
     return background_is_stopping(&n->backups->tasks) && n->ring->n_endpoints == 1 &&
            !n->ring->endpoints[0].placed;
 }
 
-/* Waits until the node knows its ring. ERR_CANCELLED: it stops before that. */
+/* Uploads a commit log segment, once the node knows its ring. ERR_CANCELLED: the node stops before
+ * that. */
 int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_info *err)
 {
     node *n = arg;
@@ -180,7 +184,8 @@ int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_i
 
 /* ---- the backlog ---- */
 
-/* While uploads fail or stall, the segments may take half of the disk's space for them. */
+/* Returns how many bytes of segments may wait for their upload. While uploads fail or stall, the
+ * segments may take at most half of the disk space that is available to them. */
 static uint64_t backlog_limit(const shipper *s)
 {
     const config *c = s->node->config;
@@ -190,7 +195,8 @@ static uint64_t backlog_limit(const shipper *s)
     return MIN(limit, free_bytes);
 }
 
-/* The gap is stored first, so that no later status claims the discarded records. After a start, the
+/* Returns true if the archiver must discard a segment, because the backlog exceeds its limit.
+ * Stores the gap first, so that no later status claims the discarded records. After a start, the
  * node may not have read its last status yet. The gap then begins at the stored time. */
 bool co_fn backups_give_up_segment(void *arg, uint64_t waiting_bytes)
 {
@@ -257,6 +263,8 @@ static void co_fn observe_and_save(void *arg)
     log_history_save(&s->history, &(err_info){0}); /* or else the next call does */
 }
 
+/* Ends the current segments, waits up to wait_us for the upload of all segments, and then uploads
+ * the status. Does nothing until the node is a member. */
 static int co_fn ship_all(shipper *s, const atomic_bool *stop, int64_t wait_us, err_info *err)
 {
     node *n = s->node;
@@ -308,7 +316,8 @@ int co_fn step_ship_log(backup_task *t, reader *args, buf *answer)
     return 0;
 }
 
-/* A backup may have ended a failure of the uploads, by a take-over, so they are tried at once. */
+/* Records the node's current state in the log's history, and retries failed uploads at once,
+ * because a backup may have fixed them by taking over the destination. */
 void co_fn shipper_observe(shipper *s)
 {
     if (!s || !s->started)
@@ -350,7 +359,7 @@ int co_fn shipper_note_replacement(shipper *s, err_info *err)
     return log_history_save(&s->history, err);
 }
 
-/* The end of the last gap of discarded segments, or 0. */
+/* Returns the end of the last gap of discarded segments, or 0 if there is none. */
 static int64_t last_discarded_ms(const log_status *s)
 {
     int64_t ms = 0;
@@ -359,13 +368,15 @@ static int64_t last_discarded_ms(const log_status *s)
     return ms;
 }
 
-/* Segments that went elsewhere count too, because they also call for a backup. */
+/* The gaps found in the destination count too, because segments that went to another destination
+ * also require a new backup. */
 int64_t shipper_discarded_ms(const shipper *s)
 {
     return s ? MAX(last_discarded_ms(&s->history.status), last_discarded_ms(&s->found)) : 0;
 }
 
-/* A restore finds the row in the commit log. The listing reads no segments, and needs the gap. */
+/* Writes a row of node state, which a restore finds in the commit log. Also records a gap, because
+ * the listing of backups reads no segments. */
 void co_fn backups_note_unlogged(backups *b, const uuid *table)
 {
     char id[UUID_TEXT];

@@ -19,7 +19,7 @@ typedef struct taking {
     backup_manifest manifest;
     shortfall shortfall;
     buf schema;                 /* its object */
-    const char *needs_complete; /* why it is not stored if it is incomplete; NULL: it is stored */
+    const char *needs_complete; /* why the backup must be complete to be stored, or NULL */
 } taking;
 
 /* ---- before the upload ---- */
@@ -48,8 +48,9 @@ int co_fn job_check_writer(job *j)
     return r;
 }
 
-/* SKIPPED: another node has taken the scheduled backup. An incomplete backup yields its name, so
- * that the command can be repeated. A repeated attempt is stored only if it is complete. */
+/* Chooses the backup's name, and checks it against the catalog. Returns SKIPPED if another node has
+ * taken the scheduled backup. The name of an incomplete backup may be used again, so that the
+ * command can be repeated. The repeated attempt is stored only if it is complete. */
 static int co_fn choose_name(taking *x)
 {
     job *j = x->job;
@@ -127,8 +128,9 @@ static int co_fn run_hold_step(taking *x, uuid cluster)
     return r;
 }
 
-/* Chooses the rows of the transactional tables again, so that they have each transaction whole or
- * not at all. A brief pause ends before the waiting transactions time out, and may be repeated. */
+/* Pauses transactions and selects the rows of the transactional tables again, so that the backup
+ * has each transaction whole or not at all. A brief pause ends before the waiting transactions time
+ * out, and may be repeated. */
 static int co_fn hold_between_transactions(taking *x, bool is_brief)
 {
     backup_task *t = &x->job->task;

@@ -93,7 +93,8 @@ void co_fn writer_load(writer *w)
     arena_done(&a);
 }
 
-/* Whether this data directory has left that token in a destination, and then written to another. */
+/* Whether this data directory has left the token in one destination, and then written to another
+ * destination. */
 static bool has_left_token(const writer_state *s, uint64_t token)
 {
     for (size_t i = 0; i < LEFT_TOKENS_MAX && s->left[i]; i++)
@@ -102,8 +103,9 @@ static bool has_left_token(const writer_state *s, uint64_t token)
     return false;
 }
 
-/* This run's token has replaced `found` in the destination. If that was not the confirmed token,
- * another destination still has that one, and the node may return there. */
+/* Records that this run's token has replaced the token `found` in the destination. If `found` was
+ * not the confirmed token, another destination still has the confirmed one. It is then kept in
+ * s->left, because the node may return to that destination. */
 static void confirm_token(writer_state *s, uint64_t found)
 {
     uint64_t known[1 + LEFT_TOKENS_MAX] = {s->confirmed};
@@ -216,9 +218,10 @@ static int judge_unowned(backup_task *t, check *x)
     return 0;
 }
 
-/* An image of a running node's disk has its token. Only silence shows that the node has moved.
- * A token from before a change of the destination counts only at the same address, because an image
- * that was given its own destination has it too. */
+/* Checks whether this node may write, given the destination's record of its host id. An image of a
+ * running node's disk has the same token, so only a record that is no longer renewed shows that the
+ * node has moved. A token from before a change of the destination counts only at the same address,
+ * because an image that was given its own destination has that token too. */
 static int judge_record(backup_task *t, check *x, const writer_record *found)
 {
     bool has_token =
@@ -319,7 +322,8 @@ static void co_fn note_rival(writer *w, int64_t seen_ms)
         save_state(w, &s, &(err_info){0});
 }
 
-/* Judges the destination, and renews this node's record. Returns 1 if another claim has won. */
+/* Checks that this node may write to the destination, and renews its record there. Returns 1 if
+ * another claim has won. */
 static int co_fn check_once(writer *w, backup_task *t, writer_intent i, const uuid *cluster)
 {
     node *n = w->node;
@@ -369,7 +373,9 @@ int co_fn writer_check(backup_task *t, writer_intent i, const uuid *cluster)
 
 /* ---- renewal ---- */
 
-/* A new node must learn the cluster's id while the nodes that know it are in the ring. */
+/* Renews this node's record in the destination periodically, and when its generation or the number
+ * of nodes changes. A new node must learn the cluster's id while the nodes that know it are in the
+ * ring. */
 void co_fn writer_keep_renewing(void *arg)
 {
     writer *w = arg;

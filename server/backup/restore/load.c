@@ -96,7 +96,9 @@ int co_fn step_begin(backup_task *t, reader *args, buf *answer)
     return r < 0 ? r : unfinished_note_begin(t, &o);
 }
 
-/* A backup from after a loss lacks the lost rows too, and so may one that lacks ranges. */
+/* Clears the recorded data losses that happened after the restored time, for each table that was
+ * restored whole. A backup from after a loss lacks the lost rows too, and so may a backup that
+ * lacks ranges. */
 static void co_fn end_losses(backup_task *t, const restore_order *o)
 {
     const int64_t restored_ms = o->replay.at_ms ? o->replay.at_ms : o->backup.started_ms;
@@ -105,7 +107,9 @@ static void co_fn end_losses(backup_task *t, const restore_order *o)
             losses_end(t->node->coordinator, &o->targets[i].id, restored_ms, &(err_info){0});
 }
 
-/* The leader has opened the tables, but does not wait long for a node to follow a schema change. */
+/* The last step of a restore on this node: opens the tables, clears their losses, and removes the
+ * mark of the unfinished restore. The leader has already opened the tables, but does not wait long
+ * for a node to follow a schema change. */
 int co_fn step_clean(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;
@@ -135,6 +139,7 @@ static int check_definition(backup_task *t, const restore_target *x)
     return r;
 }
 
+/* Waits up to SCHEMA_WAIT_US until this node's schema has the target table. */
 static int co_fn await_definition(backup_task *t, const restore_target *x)
 {
     env *e = t->node->home;
@@ -199,7 +204,8 @@ static bool is_building(backup_task *t, const uuid *id)
     return building;
 }
 
-/* A staged file that compaction has replaced takes space of its own, which the builds may need. */
+/* Deletes the staged files that compaction has replaced. They take disk space of their own, which
+ * the builds may need. */
 static int remove_replaced(backup_task *t, void *arg)
 {
     (void)arg;
@@ -207,8 +213,8 @@ static int remove_replaced(backup_task *t, void *arg)
     return 0;
 }
 
-/* Waits until the table's views are built. The builder repeats a failed build for ever, so the wait
- * ends after some failures in a row. */
+/* Waits until the table's indexes and views are built. The builder retries a failed build for ever,
+ * so the wait fails after BUILD_FAILURES_MAX failures in a row. */
 static int co_fn await_builds(backup_task *t, const restore_target *x)
 {
     uint64_t before, failures;
@@ -256,8 +262,9 @@ static int co_fn repair_views(backup_task *t, const restore_target *x)
     return r;
 }
 
-/* The import has queued the builds. A build only adds rows, and those that were merged into a table
- * may have moved or deleted some. A repair corrects that while the views keep serving. */
+/* Waits for the builds that the import has queued, and then repairs the views of tables that had
+ * rows. A build only adds view rows, but the restored rows may have moved or deleted some. The
+ * repair corrects that while the views keep serving. */
 int co_fn step_build(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;

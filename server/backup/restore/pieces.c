@@ -98,8 +98,9 @@ int pieces_check(backup_task *t, const restore_target *x)
     return r < 0 ? r : corrupt;
 }
 
-/* A piece from the logs gets a higher number, which marks it as reduced. After ERR_CORRUPT, the
- * check deletes the corrupt pieces, so that the next attempt stages them again. */
+/* Reduces the pieces that were made from commit logs (staging_reduce). Each gets a higher number,
+ * which marks it as reduced. After ERR_CORRUPT, a check deletes the corrupt pieces, so that the
+ * next attempt stages them again. */
 int pieces_reduce(backup_task *t, const restore_target *target, const staging *s,
                   piece_numbers *numbers)
 {
@@ -145,7 +146,7 @@ typedef struct arrival {
     uint64_t size, offset;
     bytes chunk;
     const char *whole; /* a file of this node that has all of it; or NULL */
-    file *file;        /* that file, while the sender has it open */
+    file *file;        /* `whole`, while the sender has it open */
     bool is_there;
 } arrival;
 

@@ -64,7 +64,8 @@ void column_moves_mark(thrift_context *x, const table *before, table_draft *afte
     buf_done(&value);
 }
 
-/* Whether this node moves the columns of the table. It waits until a restore has loaded them. */
+/* Whether this node must move the table's columns now. Returns false while a restore is loading the
+ * table. */
 static bool is_ours(const node *n, const table *t)
 {
     char id[UUID_TEXT];
