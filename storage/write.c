@@ -185,9 +185,10 @@ static int put_all(storage *s, const request *rq, const mutation *const *ms, siz
     return r;
 }
 
-/* w->mark is set once the commit log has taken the write, even if a later step fails.
- * COMMITLOG_AGAIN: the write has waited for a segment. It holds no memtable meanwhile, and starts
- * again because the node may have been drained or the table dropped. */
+/* Appends the write to the commit log, and applies it to the memtables. w->mark is set once the
+ * commit log has taken the write, even if a later step fails. COMMITLOG_AGAIN: the write has waited
+ * for a segment. It holds no memtable meanwhile, and must start again because the node may have
+ * been drained or the table dropped. */
 static int co_fn apply_logged(storage *s, const request *rq, logged_write *w)
 {
     const mutation *const *ms = w->mutations;

@@ -22,7 +22,8 @@ static void do_unref(void *file)
     sstable_unref(file);
 }
 
-/* Holds only this file, so that compaction can delete the others meanwhile. The last reference
+/* Loads the filter of one SSTable in steps. Holds a reference only to this file, so that compaction
+ * can delete the others meanwhile. Drops the reference on an I/O thread, because the last one
  * deletes an obsolete file, which may take long. */
 static void co_fn load_file(storage *s, sstable *file)
 {
@@ -32,7 +33,8 @@ static void co_fn load_file(storage *s, sstable *file)
     env_offload(s->env, POOL_IO, do_unref, file);
 }
 
-/* Newest file first. If the files change meanwhile, the next pass finds those that were skipped. */
+/* Loads the missing filters of a table, newest SSTable first. If the files change meanwhile, the
+ * next pass finds any that were skipped. */
 static void co_fn load_table(storage *s, storage_table *t)
 {
     TABLE_HOLD(t, s->env);
@@ -48,6 +50,7 @@ void filter_loader_load_all(storage *s)
         load_table(s, t);
 }
 
+/* Loads the missing filters now, and then periodically until the stop. */
 static void co_fn keep_filters_loaded(void *arg)
 {
     storage *s = arg;

@@ -11,8 +11,8 @@
 enum { FULL_PAUSE_US = 5000, PAUSE_DOUBLINGS = 4, GIVE_UP_US = 10000000, LOOK_AGAIN_US = 100000 };
 enum { HELD_PER_POOLED_PAUSE = 32, POOLED_PAUSE_MAX_US = 50000 };
 
-/* Returns the pause for a pressure_pace. Beyond 1 it doubles in equal steps, so that it also slows
- * clients with many writes in flight. */
+/* Returns a write's pause, in microseconds, for a value of pressure_pace. Above a pace of 1 the
+ * pause grows exponentially, so that it also slows clients with many writes in flight. */
 static int64_t pause_at(double pace)
 {
     if (pace > 1)
@@ -55,7 +55,8 @@ static int refuse_late(err_info *err)
     return err_set(err, ERR_OVERLOADED, "memtables are full and flushing cannot keep up");
 }
 
-/* Writes wait in order. One that has expired is dropped. */
+/* Waits until the memtables have space for the write. Writes wait in the order of their arrival,
+ * and a write that expires meanwhile is refused. */
 static int co_fn wait_for_memory(storage *s, const request *rq, const mutation *const *ms, size_t n,
                                  int64_t since_us)
 {

@@ -9,8 +9,8 @@ enum {
     LARGE_ROW_BYTES = 64 << 10,
     FOUND_ROW_BYTES = 2 << 10, /* a larger row is not worth a copy for the caller */
     PAUSE_ROWS = 64,
-    UNCHECKED_ROWS = 8, /* that pass a test by their block, after one was found overwritten */
-    BLOCKS_AHEAD = 16   /* whose reads start together */
+    UNCHECKED_ROWS = 8, /* rows tested only by their block, after an overwritten row */
+    BLOCKS_AHEAD = 16   /* the most blocks that are prefetched together */
 };
 enum { UNPACED_ENTRIES = 1024, REST_FIRST_US = 1000, REST_MAX_US = 64000 };
 
@@ -21,7 +21,7 @@ struct file_source {
     bool awaits_file; /* it scans only until the file is built */
     postings postings;
     sstable_iter *rows;
-    value_filter values; /* of `rows` */
+    value_filter values; /* the filter that `rows` applies */
     buf key;             /* of a large candidate */
     bool has_begun;
     unsigned unchecked;  /* rows that may still pass a test without a lookup */
@@ -29,11 +29,11 @@ struct file_source {
     uint64_t place;      /* of the candidate */
     uint64_t next, last; /* places: none before `next` is a candidate, and none after `last` */
     struct {
-        bool has_waited;    /* for the disk; until then nothing is started early */
+        bool has_waited;    /* a seek has waited for the disk; enables prefetching */
         uint32_t current;   /* the block of the last posting, plus 1 */
-        uint32_t unstarted; /* the first block after those that were started */
+        uint32_t unstarted; /* the first block after the prefetched ones */
         unsigned visited,
-            started; /* the blocks so far, and those that are started but not visited */
+            started; /* counts of blocks: visited so far, and prefetched but not visited */
     } blocks;
 };
 
@@ -125,7 +125,8 @@ static int co_fn narrow_places(file_source *s, bytes from)
     return r;
 }
 
-/* postings_seek from `next` on, without the postings that are known to be stale. */
+/* Finds the first posting at or after s->next, and skips the postings that are known to be
+ * stale. */
 static int co_fn seek_postings(file_source *s, uint64_t *ret)
 {
     const index_lookup *q = &s->x->q;
@@ -141,9 +142,9 @@ static int co_fn seek_postings(file_source *s, uint64_t *ret)
     }
 }
 
-/* Starts to read the blocks of the next postings, from this block on. A query may end soon, so
- * their number grows with the blocks that it has used. */
-static void co_fn start_next_blocks(file_source *s, uint32_t current)
+/* Prefetches the blocks of the next postings, from block `current` on. A query may end soon, so the
+ * number of prefetched blocks grows with the number that it has visited. */
+static void co_fn prefetch_next_blocks(file_source *s, uint32_t current)
 {
     uint32_t numbers[BLOCKS_AHEAD];
     const unsigned wanted = MIN(s->blocks.visited, BLOCKS_AHEAD);
@@ -159,8 +160,9 @@ static void co_fn start_next_blocks(file_source *s, uint32_t current)
     s->blocks.started -= s->blocks.started > 0;
 }
 
-/* The worker's clock advances only between loop iterations, so it shows whether a seek has waited.
- */
+/* Moves the row iterator to a posting, and prefetches further blocks once a seek has waited for the
+ * disk. The worker's clock advances only between loop iterations, so it shows whether a seek has
+ * waited. */
 static int co_fn seek_posting(file_source *s, uint64_t posting)
 {
     const request *rq = s->x->rq;
@@ -170,15 +172,15 @@ static int co_fn seek_posting(file_source *s, uint64_t posting)
     s->blocks.current = number + 1;
     s->blocks.visited++;
     if (s->blocks.has_waited)
-        start_next_blocks(s, number);
+        prefetch_next_blocks(s, number);
     const int64_t began_us = env_mono_us(rq->env);
     int r = sstable_iter_seek_place(s->rows, posting, rq->err);
     s->blocks.has_waited |= env_mono_us(rq->env) != began_us;
     return r;
 }
 
-/* After the rows' iterator has sought a posting with the result r: returns 1 if its key is not
- * before `from`. */
+/* Completes a seek of the row iterator to a posting, whose result was `r`. Returns 1 if the row's
+ * key is at or after `from`. */
 static int co_fn arrive_at_posting(file_source *s, int r, bytes from)
 {
     if (r == ERR_NOT_FOUND)
@@ -230,10 +232,11 @@ static bytes take_candidate(file_source *s)
     return buf_view(&s->key);
 }
 
-/* ---- without a file ---- */
+/* ---- scanning an SSTable that has no index file ---- */
 
-/* Takes the reference. */
-static void use_file(file_source *s, attached_file *f)
+/* Switches the source from scanning to the index file, and takes over the caller's reference to
+ * it. */
+static void switch_to_index_file(file_source *s, attached_file *f)
 {
     s->file = (terms_file *)f;
     s->awaits_file = false;
@@ -242,8 +245,8 @@ static void use_file(file_source *s, attached_file *f)
     postings_init(&s->postings, s->x, s->file);
 }
 
-/* Waits while scans must leave the processor to a build, and takes the file once it exists. A query
- * that has scanned little so far does not wait. */
+/* Waits while scans must leave the processor to an index build, and switches to the index file once
+ * it exists. A query that has scanned little so far does not wait. */
 static int co_fn await_turn_or_file(file_source *s)
 {
     lookup *x = s->x;
@@ -267,7 +270,7 @@ static int co_fn await_turn_or_file(file_source *s)
             r = err_set(rq->err, ERR_TIMEOUT, "Operation timed out - the index is being built.");
     }
     if (f)
-        use_file(s, f);
+        switch_to_index_file(s, f);
     return r;
 }
 
@@ -312,8 +315,8 @@ const sstable *file_source_sstable(const file_source *s)
     return s->of;
 }
 
-/* Moves `next` to the first posting from there on. Returns 1, or 0 if the postings do not tell
- * where the candidates are. */
+/* Advances s->next to the first posting at or after it. Returns 1, or 0 if there is no index file
+ * or its postings overflow, so that any row may be a candidate. */
 static int co_fn advance_to_posting(file_source *s)
 {
     uint64_t posting;
@@ -333,8 +336,10 @@ static int co_fn test_by_place(file_source *s, uint64_t place)
     return r < 0 ? r : r == 0 || s->next == place;
 }
 
-/* Looks the row up only if the block that would hold it has a posting. Where rows are overwritten,
- * reading one costs less than a lookup in each SSTable, because the read stops at the newest. */
+/* Returns 1 if the row with this key may match in this SSTable. Looks the row up only if the block
+ * that would hold it has a posting. After an overwritten row, the next UNCHECKED_ROWS pass without
+ * a lookup. Reading such a row costs less than a lookup in each SSTable, because the read stops at
+ * the newest version. */
 static int co_fn test_by_key(file_source *s, bytes key, bool may_be_overwritten)
 {
     err_info *err = s->x->rq->err;
@@ -365,7 +370,7 @@ int co_fn file_source_test(file_source *s, bytes key, const file_source *found_b
     return r == 0 && s->next == NO_POSTING ? SOURCE_ENDED : r;
 }
 
-/* The two sources leapfrog: each seeks the other's next posting. `tested` is never sought beyond
+/* The two sources leapfrog: each seeks to the other's next posting. `tested` never advances beyond
  * `limit`, because it must still answer for the rows from there on. */
 int co_fn file_source_skip(file_source *s, file_source *tested, bytes until, int most_steps)
 {
@@ -384,7 +389,7 @@ int co_fn file_source_skip(file_source *s, file_source *tested, bytes until, int
 
 /* ---- stale postings ---- */
 
-/* The place of the first entry at or after a key; NO_POSTING: there is none. */
+/* Finds the place of the first entry at or after a key, or NO_POSTING if there is none. */
 static int co_fn find_exact_place(sstable_iter *rows, bytes key, uint64_t *ret)
 {
     int r = sstable_iter_seek(rows, key, false, &(err_info){0});
@@ -429,7 +434,7 @@ file_source *co_fn file_source_new(lookup *x, sstable *of)
     file_source *s = xmalloc(sizeof *s);
     *s = (file_source){x, of, .awaits_file = awaits_file, .last = UINT64_MAX};
     if (f)
-        use_file(s, f);
+        switch_to_index_file(s, f);
     else
         reset_rows(s);
     return s;

@@ -26,7 +26,7 @@ enum {
 typedef struct segment_job {
     log_stream *stream;
     log_segment *segment;
-    uint64_t bytes; /* to reserve */
+    uint64_t bytes; /* the disk space to reserve */
 } segment_job;
 
 static int create_segment(void *arg, err_info *err)
@@ -41,8 +41,8 @@ static int grow_segment(void *arg, err_info *err)
     return log_segment_reserve(j->segment, j->bytes, err);
 }
 
-/* Without a buffer file each record is written at once. Every new segment tries again, unless a
- * failed file has records that the segment lacks. */
+/* Opens the stream's buffer file if it has none. Without that file, each record is written at once.
+ * Every new segment tries again, unless a failed buffer file has records that the segment lacks. */
 static void co_fn open_copy(log_stream *s, uint64_t segment)
 {
     if (s->copy.capacity || s->pending.n)
@@ -56,8 +56,8 @@ static void co_fn open_copy(log_stream *s, uint64_t segment)
     log_info(s->env->log, "Commit log: %s; writes are slower without this buffer file", why.text);
 }
 
-/* Runs the job, whose segment then is the next one. A stream runs one job at a time, so the ids of
- * its segments ascend. */
+/* Runs `fn` on an I/O thread to create or grow a segment, and makes the result s->next. A stream
+ * runs one job at a time, so the ids of its segments ascend. */
 static int co_fn prepare(log_stream *s, env_job *fn, uint64_t bytes, err_info *err)
 {
     must(!s->preparing);
@@ -79,7 +79,8 @@ static int co_fn make_next(log_stream *s, err_info *err)
     return prepare(s, create_segment, 0, err);
 }
 
-/* A failure has no effect: the write that needs the segment tries again. */
+/* Creates the next segment before it is needed. A failure is ignored, because the write that needs
+ * the segment tries again. */
 static void co_fn make_next_ahead(void *stream)
 {
     make_next(stream, NULL);
@@ -145,8 +146,9 @@ static int cut_segment(void *segment, err_info *err)
     return log_segment_cut(segment, err);
 }
 
-/* Removes the part of `pending` that the file has taken, and writes it again. The job works on a
- * copy of the segment, because urgent records are still appended meanwhile. */
+/* Recovers from a partial write: truncates the part of `pending` that has reached the file, and
+ * writes `pending` again. The job works on a copy of the segment, because urgent records are still
+ * appended meanwhile. */
 static int co_fn write_torn_again(log_stream *s)
 {
     log_segment *g = s->current, cut = *g;
@@ -168,7 +170,7 @@ static int co_fn regain_space(log_stream *s)
     int r = s->torn ? write_torn_again(s) : 0;
     if (r == 0 && s->wants_next && !s->next)
         r = s->preparing ? ERR_NO_SPACE : make_next(s, NULL);
-    if (r == 0 && s->torn) /* again, while the segment was made */
+    if (r == 0 && s->torn) /* torn again while the segment was created */
         r = ERR_NO_SPACE;
     if (r < 0)
         return r;
@@ -225,8 +227,9 @@ static void note_appended(log_stream *s, size_t n)
     atomic_store(&s->position, log_position_of(s->current->id, s->current->size));
 }
 
-/* The mark does not raise the log's size, by which the node tells whether it is idle. If the buffer
- * file is full, it also refuses the next record, whose append then writes both. */
+/* Appends a sync mark to `pending` and to the buffer file. The mark does not raise the log's size,
+ * by which the node tells whether it is idle. If the buffer file is full, it also refuses the next
+ * record, whose append then writes the mark and the record. */
 static void put_sync_mark(log_stream *s)
 {
     log_segment *g = s->current;
@@ -257,7 +260,7 @@ int log_stream_rotate(log_stream *s, err_info *err)
     return log_stream_end_segment(s, err);
 }
 
-/* Makes the next segment for a write that waits, so a failure stops the stream's writes. */
+/* Creates the next segment for a write that waits for it. A failure stops the stream's writes. */
 static int co_fn create_next(log_stream *s, err_info *err)
 {
     err_info why;
@@ -299,7 +302,8 @@ static bool fits_spare(const log_stream *s, size_t n)
     return g && g->reserved && g->size + n + RECORD_HEADER <= g->reserved;
 }
 
-/* A mark needs no mark of its own, so an idle stream stops writing. An ended segment has its end
+/* Writes a sync mark if records have been synced since the last one. A mark needs no mark of its
+ * own, so an idle stream stops writing. An ended segment needs none either, because it has its end
  * mark. */
 void log_stream_write_sync_mark(log_stream *s)
 {
@@ -320,7 +324,7 @@ static bool fits_current(const log_stream *s, size_t n)
     return s->current && s->current->size + n + RECORD_HEADER <= s->current->full_bytes;
 }
 
-/* The size of a segment whose only record has n bytes, with its marks. */
+/* Returns the size of a segment whose only record has n bytes, including its marks. */
 static uint64_t segment_bytes_for(size_t n)
 {
     return SEGMENT_HEADER + n + 2 * (size_t)SYNC_MARK_BYTES + RECORD_HEADER;
@@ -338,7 +342,8 @@ static bool needs_slow_append(const log_stream *s, size_t n)
            (s->pending.n > UNAPPLIED_MAX || !fits_current(s, n));
 }
 
-/* Finds room for a record of n bytes that the current segment does not take. */
+/* Finds space for a record of n bytes that does not fit the current segment, in the next segment or
+ * in the spare space. COMMITLOG_AGAIN: the write must wait for a new segment. */
 static int change_segment(log_stream *s, logged_write *w, size_t n, err_info *err)
 {
     if (fits_next(s, n)) {
@@ -393,9 +398,10 @@ static bool has_value_over(const row *r, uint64_t most)
     return false;
 }
 
-/* The coordinator limits the size of a client's write. But a row or a partition grows by many
- * writes, and a repair or a view update carries all of them at once. So the log takes a mutation
- * that smaller ones could add up to, and keeps it in one record, as it does a batch. */
+/* Refuses an oversized mutation only if one of its values exceeds `most`. The coordinator limits
+ * the size of a client's write. But a row or a partition grows by many writes, and a repair or a
+ * view update carries all of them at once. So the log accepts a mutation that smaller ones could
+ * add up to, and keeps it in one record, as it does a batch. */
 __attribute__((cold)) static int check_values(const mutation *m, size_t size, uint64_t most,
                                               err_info *err)
 {

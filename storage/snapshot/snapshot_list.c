@@ -418,6 +418,7 @@ void snapshot_note_expiry(struct snapshots *x, int64_t expires_ms)
     x->next_expiry_ms = earlier(x->next_expiry_ms, expires_ms);
 }
 
+/* Removes snapshots as they expire, until none has an expiry time or the storage stops. */
 static void co_fn expire(void *arg)
 {
     storage *s = arg;

@@ -65,7 +65,8 @@ int sstable_read_file(void *arg, uint64_t offset, void *p, size_t n, err_info *e
                    (unsigned long long)offset, why.text);
 }
 
-/* Format 1 reads its index and its filters in many small pieces. */
+/* Records the offset that is being read while the SSTable opens, and reads ahead from there. Format
+ * 1 reads its index and its filters in many small pieces. */
 static void note_opening(sstable_content *c, uint64_t offset)
 {
     c->opening_at = offset;
@@ -131,7 +132,8 @@ bytes sstable_table_key(const sstable *t, bytes key, buf *room)
     return buf_view(room);
 }
 
-/* If the index page cannot be read, this sets *why and returns an offset near the key. */
+/* Returns the offset of the block that would hold the key. If the index page cannot be read, sets
+ * *why and returns an offset near the key. */
 static uint64_t co_fn locate_key(const sstable *t, bytes key, err_info *why)
 {
     const table_reader *table = t->index->content.table;
