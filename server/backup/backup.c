@@ -205,6 +205,7 @@ static void stop_jobs(backups *b)
 {
     for (size_t i = 0; i < b->jobs.n; i++)
         b->jobs.p[i]->op.effort.stop = true;
+    env_signal_change(b->node->home);
 }
 
 static bool has_pending_backup(const backups *b)

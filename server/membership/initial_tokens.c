@@ -170,11 +170,11 @@ int co_fn initial_tokens_adopt_host(node *n, err_info *err)
 static int co_fn check_dead(node *n, err_info *err)
 {
     int64_t until = env_mono_us(n->home) + LIVENESS_WAIT_US;
-    while (node_is_in_cluster(n) && background_await(&n->cluster_tasks, until)) {
+    do {
         const endpoint *e = ring_host(n->ring, &n->cluster->replaces);
         if (e && e->alive)
             return err_set(err, ERR_INVALID, "Cannot replace a live node: /%s is up", e->address);
-    }
+    } while (node_is_in_cluster(n) && background_await(&n->cluster_tasks, until));
     return 0;
 }
 

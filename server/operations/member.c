@@ -135,6 +135,7 @@ static void co_fn serve_claim(void *arg)
     while (!m->effort.stop && !has_lapsed(m))
         background_wait_for(m->tasks, &m->changed, env_mono_us(e) + CHECK_US);
     m->effort.stop = true;
+    env_signal_change(e);
     while (m->running)
         co_wait(e, &m->changed, NO_DEADLINE);
     m->steps->end(m->node);

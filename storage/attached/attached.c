@@ -287,6 +287,7 @@ void attached_update(storage *s)
         has_indexes |= t->attached && t->attached->indexes.n;
     }
     co_signal(s->env, &s->attached->changed);
+    env_signal_change(s->env);
     if (has_indexes && !s->attached->is_running) {
         s->attached->is_running = true;
         background_spawn(&s->tasks, build_missing, s);

@@ -54,6 +54,7 @@ static void co_fn job_end(job *j, env_pool pool)
     j->slot->is_building = j->slot->is_found = false;
     storage_index_unref(j->index);
     co_signal(s->env, &s->attached->changed);
+    env_signal_change(s->env);
     env_offload(s->env, pool, release_sstable, j->source.sstable);
 }
 

@@ -1,6 +1,7 @@
 /* samples.c: samples the most frequently used partitions for a period (nodetool toppartitions). */
 #include <stdlib.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
@@ -9,6 +10,7 @@
 #include "server/core/key_text.h"
 
 enum { CAPACITY_MAX = 65536, DURATION_MAX_MS = 86400000, INTERVAL_MIN_MS = 100 };
+enum { CALLER_CHECK_US = 100000 }; /* no event reports that a caller has disconnected */
 
 static const char *const names[TRAFFIC_KINDS] = {
     [TRAFFIC_READS] = "READS",
@@ -119,8 +121,8 @@ int co_fn admin_samples(admin_request *q)
     if (r < 0)
         return r;
     int64_t end = env_mono_us(e) + w.duration_ms * 1000;
-    while (request_check_awaited(q) == 0 && env_await_change(e, end))
-        ;
+    while (request_check_awaited(q) == 0 && env_mono_us(e) < end)
+        env_await_change(e, MIN(end, env_mono_us(e) + CALLER_CHECK_US));
     traffic_profile_end(c, all);
     schema *s = coordinator_schema(c, e);
     q->json = json_object();

@@ -177,12 +177,12 @@ int co_fn column_moves_await_column(thrift_context *x, const table *t, const col
         env_mono_us(x->rq.env) + x->node->config->range_request_timeout_ms * INT64_C(500);
     while (moves) {
         schema *s;
-        if (!env_await_change(x->rq.env, until))
-            return err_set(x->rq.err, ERR_IO, "The values of column %s are not yet indexed",
-                           c->name);
         const table *now = current_table(x, t->keyspace, t->name, &s);
         moves = now && column_moves(now, c->name_bytes, x->rq.arena);
         schema_unref(s);
+        if (moves && !env_await_change(x->rq.env, until))
+            return err_set(x->rq.err, ERR_IO, "The values of column %s are not yet indexed",
+                           c->name);
     }
     return 0;
 }
