@@ -20,19 +20,17 @@ void rewrite_init(rewrite *w, storage *s, storage_table *t, const compaction_pla
     arena_init(&w->sources, 4096);
     arena_init(&w->partition_room, 4096);
     arena_init(&w->room, 4096);
-    scan_init(&w->scan, s->o.partitioner, &w->sources);
-    w->scan.sequential = !p->is_dry;
+    const scan_pattern pattern = p->is_dry ? SCAN_SAMPLES : SCAN_WHOLE_FILES;
+    scan_init_background(&w->scan, s->o.partitioner, &w->sources, pattern);
     for (unsigned i = 0; i < p->n_inputs; i++) {
         scan_add_sstable(&w->scan, p->inputs[i]);
         w->total_bytes += sstable_get_stats(p->inputs[i])->data_bytes;
     }
     if (p->n_shadows)
-        shadow_init(&w->shadow, s->o.partitioner, p->shadows, p->n_shadows, p->shadow_cells);
+        shadow_init(&w->shadow, s->o.partitioner, pattern, p->shadows, p->n_shadows);
+    w->shadow.cells = p->shadow_cells;
     for (size_t i = 0; p->shadow_cells && i < t->drops.n; i++)
         vec_push(&w->drops, t->drops.p[i]);
-    w->shadow.scan.sequential = !p->is_dry;
-    w->scan.spares_caches = w->shadow.scan.spares_caches = true;
-    w->scan.weight = w->shadow.scan.weight = 0;
     w->seen_in = xzalloc((p->n_inputs + 1) * sizeof *w->seen_in);
     w->merged = xzalloc((p->n_inputs + 1) * sizeof *w->merged);
 }

@@ -5,14 +5,14 @@
 
 enum { STEPS_MAX = 32 }; /* to a key; a seek costs about as much */
 
-void shadow_init(shadow *h, partitioner p, sstable *const *others, unsigned n, bool cells)
+void shadow_init(shadow *h, partitioner p, scan_pattern pattern, sstable *const *others, unsigned n)
 {
     must(n > 0);
-    *h = (shadow){.cells = cells};
+    *h = (shadow){0};
     arena_init(&h->sources, 4096);
     arena_init(&h->partition_room, 4096);
     arena_init(&h->room, 4096);
-    scan_init(&h->scan, p, &h->sources);
+    scan_init_background(&h->scan, p, &h->sources, pattern);
     for (unsigned i = 0; i < n; i++)
         scan_add_sstable(&h->scan, others[i]);
 }

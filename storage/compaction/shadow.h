@@ -22,7 +22,9 @@ typedef struct shadow {
     arena sources, partition_room, room; /* room: of one row */
 } shadow;
 
-void shadow_init(shadow *h, partitioner p, sstable *const *others, unsigned n, bool cells);
+/* The caller may set `cells` afterwards. */
+void shadow_init(shadow *h, partitioner p, scan_pattern pattern, sstable *const *others,
+                 unsigned n);
 void shadow_done(shadow *h);
 /* Partitions ascend, and so do the rows in each. */
 int shadow_begin_partition(shadow *h, bytes prefix, err_info *err);

@@ -188,11 +188,9 @@ int storage_list_changes(storage *s, request *rq, const change_query *q, change_
         return r;
     listing x = {q, rq};
     table_version *v = table_version_ref(t);
-    scan_init(&x.scan, s->o.partitioner, rq->arena);
     /* Hundreds of small token ranges would each read the same few blocks again. */
-    x.scan.keeps_blocks = changed_bytes(v, q) <= LARGE_BYTES;
-    x.scan.spares_caches = !x.scan.keeps_blocks;
-    x.scan.is_uncharged = true; /* as in digest.h */
+    scan_init_background(&x.scan, s->o.partitioner, rq->arena,
+                         changed_bytes(v, q) <= LARGE_BYTES ? SCAN_SMALL_RANGES : SCAN_RANGES);
     for (unsigned i = 0; i < v->n_memtables; i++)
         scan_add_memtable(&x.scan, v->memtables[i]);
     for (unsigned i = 0; i < v->n_sstables; i++)

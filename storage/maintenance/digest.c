@@ -377,8 +377,7 @@ static void digesting_init(digesting *x, const table_version *v, bytes to)
     bytes from = least_key(x);
     arena_init(&x->partition_room, 4096);
     arena_init(&x->room, 4096);
-    scan_init(&x->scan, x->partitioner, x->arena);
-    x->scan.spares_caches = x->scan.is_uncharged = true;
+    scan_init_background(&x->scan, x->partitioner, x->arena, SCAN_RANGES);
     for (unsigned i = 0; i < v->n_memtables; i++)
         scan_add_memtable(&x->scan, v->memtables[i]);
     for (unsigned i = 0; i < v->n_sstables; i++) {

@@ -2,8 +2,7 @@
  *
  * One walk over memtables and SSTables as they are at one moment. Rows are digested as they are
  * encoded, unless something in them deletes or expires; memory does not grow with the table, but a
- * partition's range tombstones are held while it is walked. The walk cannot wait for memory, so
- * the request does not pay for its blocks; the number of threads for long work bounds them.
+ * partition's range tombstones are held while it is walked.
  *
  * Thread:  any worker; the walk itself runs on a thread for long work, and yields to workers.
  * Errors:  ERR_CORRUPT, ERR_IO: a file cannot be read.

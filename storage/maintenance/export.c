@@ -75,8 +75,7 @@ static void do_export(void *arg)
     export_job *x = arg;
     arena sources;
     arena_init(&sources, 4096);
-    scan_init(&x->scan, x->storage->o.partitioner, &sources);
-    x->scan.spares_caches = true;
+    scan_init_background(&x->scan, x->storage->o.partitioner, &sources, SCAN_RANGES);
     for (unsigned i = 0; i < x->version->n_memtables; i++)
         scan_add_memtable(&x->scan, x->version->memtables[i]);
     for (unsigned i = 0; i < x->version->n_sstables; i++)

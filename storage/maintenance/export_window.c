@@ -150,7 +150,7 @@ static void copy_memtables(export_window *w, entry_run *run)
     scan s;
     arena sources;
     arena_init(&sources, 4096);
-    scan_init(&s, w->storage->o.partitioner, &sources);
+    scan_init_background(&s, w->storage->o.partitioner, &sources, SCAN_RANGES);
     for (unsigned i = 0; i < w->version->n_memtables; i++)
         scan_add_memtable(&s, w->version->memtables[i]);
     w->memtables.n = 0;
@@ -375,8 +375,7 @@ static int put_entries(export_window *w, sstable *t, bytes to)
     size_t at = w->out->n;
     entry_run run = {w->storage->env, w->out, w->out_max};
     arena_init(&sources, 1024);
-    scan_init(&s, w->storage->o.partitioner, &sources);
-    s.spares_caches = true;
+    scan_init_background(&s, w->storage->o.partitioner, &sources, SCAN_RANGES);
     scan_add_sstable(&s, t);
     buf_u8(w->out, ITEM_ENTRIES);
     buf_be32(w->out, 0);

@@ -34,6 +34,16 @@ void scan_init(scan *s, partitioner p, arena *a)
     arena_init(&s->room, 1024);
 }
 
+void scan_init_background(scan *s, partitioner p, arena *a, scan_pattern pattern)
+{
+    scan_init(s, p, a);
+    s->is_uncharged = true;
+    s->sequential = pattern == SCAN_WHOLE_FILES;
+    s->keeps_blocks = pattern == SCAN_SMALL_RANGES;
+    s->spares_caches = !s->keeps_blocks;
+    s->weight = pattern == SCAN_SAMPLES ? 0 : 1;
+}
+
 void scan_done(scan *s)
 {
     for (unsigned i = 0; i < s->n; i++)

@@ -64,11 +64,11 @@ typedef struct scan {
     scan_source **heap;    /* least first (backward: greatest) */
     scan_source **current; /* those that stand on `key` */
     bool backward, valid;
-    bool sequential;         /* whole files once, past the block cache; set before the first seek */
-    bool keeps_blocks;       /* sstable_iter_keep_blocks; likewise */
-    bool spares_caches;      /* sstable_iter_mark_scan; likewise */
-    bool is_uncharged;       /* no account pays for its blocks, or can refuse them; likewise */
-    value_filter *values;    /* sstable_iter_filter_values, or NULL; likewise */
+    bool is_uncharged;       /* no account pays for its blocks (scan_init_background) */
+    bool sequential;         /* SCAN_WHOLE_FILES */
+    bool keeps_blocks;       /* SCAN_SMALL_RANGES */
+    bool spares_caches;      /* sstable_iter_mark_scan; a read may set it before the first seek */
+    value_filter *values;    /* sstable_iter_filter_values, or NULL; set before the first seek */
     unsigned weight;         /* how many reads of each SSTable it counts as; 1 at first */
     unsigned files;          /* SSTables that were asked */
     uint64_t entries, bytes; /* that it has taken from its sources */
@@ -87,7 +87,19 @@ typedef struct scan {
     arena room; /* for merging */
 } scan;
 
+/* What a background scan reads, which decides how it uses the caches. */
+typedef enum scan_pattern {
+    SCAN_RANGES,       /* key ranges; it evicts nothing from the block cache */
+    SCAN_SMALL_RANGES, /* many ranges that share a few blocks, which it keeps in the cache */
+    SCAN_SAMPLES,      /* like SCAN_RANGES, but it does not count as a read of the files */
+    SCAN_WHOLE_FILES,  /* each file once, in order, bypassing the block cache */
+} scan_pattern;
+
+/* Opens a scan for a read. The account of the arena pays for its blocks, and may refuse them. */
 void scan_init(scan *s, partitioner p, arena *a);
+/* Opens a scan for compaction, repair, streaming or an index build. These cannot wait for memory,
+ * so no account pays for the blocks; the number of threads for long work bounds them. */
+void scan_init_background(scan *s, partitioner p, arena *a, scan_pattern pattern);
 void scan_done(scan *s); /* twice is fine */
 /* Before the first seek. */
 void scan_add_memtable(scan *s, memtable *m);

@@ -49,9 +49,7 @@ static int then(graph_build *b, build_action *next, int result)
 static int start_pass(graph_build *b, err_info *err)
 {
     vector_scan_done(&b->scan);
-    vector_scan_init(&b->scan, b->o.partitioner, &b->o.index);
-    scan_add_sstable(&b->scan.scan, b->o.sstable);
-    b->scan.scan.sequential = true;
+    vector_scan_init_file(&b->scan, b->o.partitioner, &b->o.index, b->o.sstable);
     return vector_scan_seek(&b->scan, BYTES_EMPTY, err);
 }
 

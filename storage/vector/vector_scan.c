@@ -1,12 +1,25 @@
 /* vector_scan.c: see vector_scan.h. */
 #include "storage/vector/vector_scan.h"
 
-void vector_scan_init(vector_scan *v, partitioner p, const vector_index *index)
+/* Sets up all but the scan of entries. */
+static void init_decoding(vector_scan *v, const vector_index *index)
 {
     *v = (vector_scan){.index = *index};
     arena_init(&v->arena, 4096);
     arena_init(&v->row_arena, 1024);
+}
+
+void vector_scan_init(vector_scan *v, partitioner p, const vector_index *index)
+{
+    init_decoding(v, index);
     scan_init(&v->scan, p, &v->arena);
+}
+
+void vector_scan_init_file(vector_scan *v, partitioner p, const vector_index *index, sstable *t)
+{
+    init_decoding(v, index);
+    scan_init_background(&v->scan, p, &v->arena, SCAN_WHOLE_FILES);
+    scan_add_sstable(&v->scan, t);
 }
 
 void vector_scan_done(vector_scan *v)

@@ -20,6 +20,8 @@ typedef struct vector_scan {
 } vector_scan;
 
 void vector_scan_init(vector_scan *v, partitioner p, const vector_index *index);
+/* Opens a background scan of a whole SSTable. */
+void vector_scan_init_file(vector_scan *v, partitioner p, const vector_index *index, sstable *t);
 void vector_scan_done(vector_scan *v);
 int co_fn vector_scan_seek(vector_scan *v, bytes key, err_info *err);
 /* Moves to the next entry, whether it has a vector or not. */

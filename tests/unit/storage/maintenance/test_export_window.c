@@ -298,18 +298,23 @@ static void value_blocks_are_copied_if_the_receiver_writes_them(void **state)
     run(1, value_blocks_main);
 }
 
-static void large_memtable_main(void *arg)
+static void write_large_rows(copy *x, uint8_t n)
 {
-    copy *x = arg;
     static uint8_t value[100 << 10];
-    open_main(&x->n);
-    for (uint8_t key = 0; key < 100; key++) {
+    for (uint8_t key = 0; key < n; key++) {
         cell c = {1, .local_s = NO_DELETION_TIME, .value = bytes_of(value, sizeof value)};
         row r = {CLUSTERING_EMPTY, LIVENESS_NONE, DELETION_NONE, .n_cells = 1, .cells = &c};
         const mutation *m = &(mutation){
             .table = TABLE, .key = {&key, 1}, .deletion = DELETION_NONE, .n_rows = 1, .rows = &r};
         check(storage_apply(x->n.s, REQUEST(x->n.e, NULL, &x->n.err), &m, 1, WRITE_VOLATILE) == 0);
     }
+}
+
+static void large_memtable_main(void *arg)
+{
+    copy *x = arg;
+    open_main(&x->n);
+    write_large_rows(x, 100);
     bytes expected = entries_of(x, &TABLE, x->ranges, 1);
     bool is_full = draw(x, 2);
     if (is_full)
@@ -432,6 +437,30 @@ static void a_corrupt_block_is_refused(void **state)
     run(1, corrupt_main);
 }
 
+/* A peer's request has an account. A scan cannot wait for memory, so that must not fail it. */
+static void exhausted_main(void *arg)
+{
+    copy *x = arg;
+    memory_budget exhausted = {.request_max = 1 << 20, .reserve_taken = true};
+    memory_account *account = account_new(&exhausted);
+    open_main(&x->n);
+    write_large_rows(x, 4);
+    check(storage_flush(x->n.s, &TABLE, &x->n.err) == 0);
+    account_charge(account, ACCOUNT_ALLOWANCE);
+    account_enter(account);
+    check(copy_all(x) == 0);
+    account_enter(NULL);
+    account_unref(account);
+    check_copy(x, entries_of(x, &TABLE, x->ranges, 1));
+    close_main(&x->n);
+}
+
+static void a_window_is_read_although_requests_hold_all_memory(void **state)
+{
+    (void)state;
+    run(1, exhausted_main);
+}
+
 /* Each write of the receiver's files fails in turn, until there is none left to fail. */
 static void fault_main(void *arg)
 {
@@ -469,6 +498,7 @@ TEST_MAIN()
         cmocka_unit_test(a_large_memtable_is_flushed),
         cmocka_unit_test(no_strategy_rewrites_a_stream),
         cmocka_unit_test(a_corrupt_block_is_refused),
+        cmocka_unit_test(a_window_is_read_although_requests_hold_all_memory),
         cmocka_unit_test(a_window_is_published_whole_or_not_at_all),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
