@@ -1,15 +1,14 @@
 /* stream.h: streaming. A node fetches the rows of the ranges that it gains, or has lost.
  *
  * It requests pages on a separate connection, for several tables and from several nodes at once,
- * and writes them as SSTables. Pages have compressed sections of the sender's SSTables
- * (STREAM_SECTIONS), or merged entries (STREAM_ENTRIES) if there are none to copy or one of the
- * nodes cannot. A sender that fails is retried from what was last published, and eventually
- * replaced by others (stream_plan.h). Where one sender may not suffice, the node then compares with
- * the other replicas (repair/repair_streamed.c).
+ * and writes them as SSTables. The pages come from a window, which is a snapshot of the sender's
+ * data (storage/maintenance/export_window.h). A sender that fails is retried from what was last
+ * published, and eventually replaced by others (stream_plan.h). Where one sender may not suffice,
+ * the node then compares with the other replicas (repair/repair_streamed.c).
  *
  *   stream.c          plans the missing ranges in rounds, until none are left
  *   stream_receive.c  fetches them
- *   stream_send.c     the sender's side; stream_windows.c is that of sections
+ *   stream_send.c     the sender's side; stream_windows.c serves the windows
  *   stream_pace.c     the limits, and the priority of requests
  *
  * Thread:  worker 0. Suspend: co_fn.

@@ -1,9 +1,8 @@
 /* The receiver's side of streaming: lanes run the jobs of a round concurrently.
  *
- * A job is a part of a table from one sender. Its pages become SSTables. Those of sections are
- * published after each of the sender's windows, and those of entries every FILE_BYTES. What is
- * published is not fetched again. Long jobs are split while lanes are idle, so a slow link has
- * several pages in flight and a fast disk writes several files.
+ * A job is a part of a table from one sender. Its pages become SSTables, which are published after
+ * each of the sender's windows. What is published is not fetched again. Long jobs are split while
+ * lanes are idle, so a slow link has several pages in flight and a fast disk writes several files.
  */
 #include <stdio.h>
 
@@ -16,26 +15,22 @@
 #include "storage/storage.h"
 
 enum {
-    FILE_BYTES = 256 << 20,
     SPLIT_MIN_BYTES = 64 << 20, /* a job with less left is not split */
     PAGE_TIMEOUT_US = 60000000,
     LOG_PERIOD_US = 30000000,
 };
 
-typedef enum job_method { METHOD_UNKNOWN, METHOD_SECTIONS, METHOD_ENTRIES } job_method;
-
 struct stream_job {
     stream_table *table;
     const endpoint *sender;
     bool whole;
-    range_list *list; /* the job fetches these ranges from received_to up to `to` */
-    buf published_to;
-    buf received_to;
-    bytes to; /* in the round's arena; null: no bound */
-    job_method method;
-    uint64_t window; /* that is being read; 0: none */
+    range_list *list; /* the job fetches these ranges between `from` and `to` */
+    buf from;         /* where the current window begins; the rows before it are published */
+    bytes to;         /* in the round's arena; null: no bound */
+    uint64_t window;  /* that is being read; 0: none */
     bool finished;
-    bool sized; /* left_bytes is known */
+    bool sized;        /* left_bytes is known */
+    bool has_sections; /* the sender copies blocks of its SSTables */
     uint64_t left_bytes;
 };
 
@@ -61,8 +56,7 @@ static stream_job *job_new(stream_table *t, const endpoint *sender, bool whole, 
 static void job_free(stream_job *j)
 {
     range_list_unref(j->list);
-    buf_done(&j->published_to);
-    buf_done(&j->received_to);
+    buf_done(&j->from);
     free(j);
 }
 
@@ -74,7 +68,7 @@ void stream_add_job(stream_session *x, stream_table *t, const stream_source *s, 
 
 static key_ranges ranges_left(const stream_job *j, arena *a)
 {
-    return key_ranges_intersect(j->list->ranges, (key_range){buf_view(&j->received_to), j->to}, a);
+    return key_ranges_intersect(j->list->ranges, (key_range){buf_view(&j->from), j->to}, a);
 }
 
 /* If a lane is idle, moves the second half of the remaining ranges to a new job. */
@@ -86,13 +80,11 @@ static void split_job(stream_session *x, stream_job *j, arena *a)
     bytes middle = key_ranges_middle(ranges_left(j, a), a);
     if (!middle.p)
         return;
-    must(bytes_cmp(buf_view(&j->received_to), middle) < 0 &&
-         (!j->to.p || bytes_cmp(middle, j->to) < 0));
+    must(bytes_cmp(buf_view(&j->from), middle) < 0 && (!j->to.p || bytes_cmp(middle, j->to) < 0));
     stream_job *half = job_new(j->table, j->sender, j->whole, range_list_ref(j->list));
-    put(&half->published_to, middle);
-    put(&half->received_to, middle);
+    put(&half->from, middle);
     half->to = j->to;
-    half->method = j->method;
+    half->has_sections = j->has_sections;
     half->sized = true;
     half->left_bytes = j->left_bytes / 2;
     j->to = arena_copy(&x->arena, middle);
@@ -161,7 +153,7 @@ static int co_fn ask_sender(stream_session *x, stream_job *j, request *rq, verb 
 /* next: where the sender says that the job goes on. */
 static int check_next(const stream_job *j, bytes next, err_info *err)
 {
-    bool advances = bytes_cmp(next, buf_view(&j->received_to)) > 0;
+    bool advances = bytes_cmp(next, buf_view(&j->from)) > 0;
     if (next.p && !advances)
         return err_set(err, ERR_PROTOCOL, "/%s sent the same page twice", j->sender->address);
     if (next.p && j->to.p && bytes_cmp(next, j->to) > 0)
@@ -170,120 +162,80 @@ static int check_next(const stream_job *j, bytes next, err_info *err)
     return 0;
 }
 
-static void advance_to(stream_job *j, bytes next)
-{
-    j->finished = !next.p;
-    if (!j->finished)
-        put(&j->received_to, next);
-}
-
-/* Sections need a sender that has some in a format that this node writes. */
-static int co_fn choose_method(stream_session *x, stream_job *j, request *rq)
+/* Asks the sender how much the job will receive. */
+static int co_fn measure_job(stream_session *x, stream_job *j, request *rq)
 {
     bytes response;
     stream_size size;
     int r = ask_sender(x, j, rq, VERB_STREAM_SIZE, &response);
-    j->method = METHOD_ENTRIES;
     if (r == 0)
         r = stream_size_decode(response, &size, rq->err);
     if (r < 0)
         return r;
-    if (size.has_sections && !SURPRISE("entries are streamed instead of SSTable sections"))
-        j->method = METHOD_SECTIONS;
+    j->has_sections = size.has_sections;
     record_progress(x, j, 0, size.bytes);
     return 0;
 }
 
+/* Asks for the next page of the job's window, or for the first page of a new one. */
+static int co_fn fetch_page(stream_session *x, stream_job *j, request *rq, window_page *ret)
+{
+    bytes response;
+    int r = ask_sender(x, j, rq, VERB_STREAM_SECTIONS, &response);
+    /* Release 0.7.0 answers with this error, instead of an empty window, if it lacks the table. */
+    if (r == ERR_NOT_FOUND && strstr(rq->err->text, "the table has no data on this node")) {
+        *ret = (window_page){0};
+        return 0;
+    }
+    return r < 0 ? r : window_page_decode(response, ret, rq->err);
+}
+
 /* ---- files ---- */
 
-/* Publishes the received SSTables and records the progress. If the table was truncated meanwhile,
- * they are discarded: this node receives the later writes directly. */
-static int co_fn publish_received(stream_session *x, stream_job *j, intake *in, err_info *err)
+/* Publishes the SSTables of a window that ends at this key (null: with the job), and records the
+ * progress. If the table was truncated meanwhile, they are discarded: this node receives the later
+ * writes directly. */
+static int co_fn publish_window(stream_session *x, stream_job *j, intake *in, bytes end,
+                                err_info *err)
 {
     stream_table *t = j->table;
     int r = 0;
-    key_range k = {buf_view(&j->published_to), j->finished ? j->to : buf_view(&j->received_to)};
-    must(bytes_cmp(buf_view(&j->published_to), buf_view(&j->received_to)) <= 0); /* by check_page */
+    key_range k = {buf_view(&j->from), end.p ? end : j->to};
     co_lock(x->env, &x->c->streams->publishing);
     if (!t->truncated)
         r = intake_publish(in, err);
     if (r == 0 && !t->truncated && (!k.to.p || bytes_cmp(k.from, k.to) < 0))
         received_add(x->received, &t->received_as, j->whole ? "" : j->sender->address, j->list, k);
     co_unlock(x->env, &x->c->streams->publishing);
-    if (r == 0)
-        put(&j->published_to, buf_view(&j->received_to));
+    j->finished = !end.p;
+    put(&j->from, end);
     stream_save_progress(x, false);
     return r;
 }
 
-/* On an error the unpublished pages are gone, and *ret_local is true unless they were corrupt. */
-static int co_fn store_page(stream_job *j, intake *in, bytes page, bool *ret_local, err_info *err)
+/* On an error, sets *ret_local if this node failed, and not if the sender did. */
+static int co_fn receive_page(stream_session *x, stream_job *j, intake *in, request *rq,
+                              bool *ret_local)
 {
-    stream_turn t = stream_begin_turn(j->table->of->c, STREAM_RECEIVING);
-    int r =
-        j->method == METHOD_SECTIONS ? intake_put_items(in, page, err) : intake_put(in, page, err);
-    stream_end_turn(&t);
-    *ret_local = r != ERR_PROTOCOL;
-    if (r < 0)
-        put(&j->received_to, buf_view(&j->published_to));
-    return r;
-}
-
-/* On an error, these two set *ret_local if this node failed, and not if the sender did. */
-static int co_fn receive_entries(stream_session *x, stream_job *j, intake *in, request *rq,
-                                 bool *ret_local)
-{
-    bytes response;
-    stream_page page;
-    int r = ask_sender(x, j, rq, VERB_STREAM_ENTRIES, &response);
-    if (r == 0)
-        r = stream_page_decode(response, &page, rq->err);
-    if (r == 0)
-        r = check_next(j, page.next, rq->err);
-    if (r == 0)
-        r = store_page(j, in, page.entries, ret_local, rq->err);
-    if (r < 0)
-        return r;
-    record_progress(x, j, page.entries.n, page.left_bytes);
-    advance_to(j, page.next);
-    split_job(x, j, rq->arena);
-    bool full = intake_bytes(in) >= FILE_BYTES || SURPRISE("streamed entries are published early");
-    return full ? publish_received(x, j, in, rq->err) : 0;
-}
-
-static int co_fn receive_sections(stream_session *x, stream_job *j, intake *in, request *rq,
-                                  bool *ret_local)
-{
-    bytes response;
     window_page page;
     if (!j->window)
         split_job(x, j, rq->arena);
-    int r = ask_sender(x, j, rq, VERB_STREAM_SECTIONS, &response);
-    if (r == 0)
-        r = window_page_decode(response, &page, rq->err);
+    int r = fetch_page(x, j, rq, &page);
     if (r == 0)
         r = check_next(j, page.end, rq->err);
-    if (r == 0)
-        r = store_page(j, in, page.items, ret_local, rq->err);
+    if (r < 0)
+        return r;
+    stream_turn turn = stream_begin_turn(x->c, STREAM_RECEIVING);
+    r = intake_put_items(in, page.items, rq->err);
+    stream_end_turn(&turn);
+    *ret_local = r != ERR_PROTOCOL;
     if (r < 0)
         return r;
     bool is_last = !page.window && !page.end.p;
     record_progress(x, j, page.items.n, stream_left_after(j->left_bytes, page.items.n, is_last));
-    j->table->section_bytes += page.items.n;
+    j->table->section_bytes += j->has_sections ? page.items.n : 0;
     j->window = page.window;
-    if (j->window)
-        return 0;
-    advance_to(j, page.end);
-    return publish_received(x, j, in, rq->err);
-}
-
-static int co_fn receive_page(stream_session *x, stream_job *j, intake *in, request *rq,
-                              bool *ret_local)
-{
-    if (j->method == METHOD_UNKNOWN)
-        return choose_method(x, j, rq);
-    return j->method == METHOD_SECTIONS ? receive_sections(x, j, in, rq, ret_local)
-                                        : receive_entries(x, j, in, rq, ret_local);
+    return j->window ? 0 : publish_window(x, j, in, page.end, rq->err);
 }
 
 static int co_fn receive_pages(stream_session *x, stream_job *j, intake *in, bool *ret_local,
@@ -303,7 +255,7 @@ static int co_fn receive_pages(stream_session *x, stream_job *j, intake *in, boo
         *ret_local = false;
         r = stream_check_cancelled(x, err);
         if (r == 0)
-            r = receive_page(x, j, in, &rq, ret_local);
+            r = j->sized ? receive_page(x, j, in, &rq, ret_local) : measure_job(x, j, &rq);
         arena_reset(&a);
     }
     arena_done(&a);
@@ -332,17 +284,12 @@ static int64_t stream_time_s(const stream_session *x, const stream_job *j)
 
 static void co_fn run_job(stream_session *x, stream_job *j)
 {
-    err_info why = {0}, late = {0};
+    err_info why = {0};
     bool local;
     intake *in = intake_new(x->c->storage, &j->table->table->id, stream_time_s(x, j));
     int r = receive_pages(x, j, in, &local, &why);
     if (r < 0)
         fail_job(x, j, r, local, &why);
-    /* Keeps the entries that arrived before the sender failed. A part of a window is useless. */
-    if (j->method != METHOD_SECTIONS && (!local || r == 0))
-        r = publish_received(x, j, in, &late);
-    if (late.code)
-        fail_job(x, j, r, true, &late);
     intake_free(in);
 }
 

@@ -1,5 +1,5 @@
-/* The sender's side of streaming: pages of entries or rows. Also the progress of both
- * directions. */
+/* The sender's side of streaming: the checks of a request, and pages of rows for repair. Also the
+ * progress of both directions. */
 #include <stdio.h>
 
 #include "coordinator/cluster/versions.h"
@@ -9,7 +9,6 @@
 #include "coordinator/replicas/replica.h"
 #include "coordinator/replicas/truncations.h"
 #include "coordinator/stream/stream_internal.h"
-#include "storage/maintenance/export.h"
 
 enum { IDLE_US = 10000000 }; /* a stream without a page for this long has ended */
 
@@ -128,36 +127,6 @@ int co_fn stream_accept_order(coordinator *c, request *rq, const message *q, con
         r = stream_check_sending(c, rq, q->peer, &o->table,
                                  (key_ranges){(key_range *)o->ranges, o->n_ranges});
     return r < 0 ? r : uncommitted_resolve_recent(c, rq, &o->table);
-}
-
-static int co_fn export_entries(coordinator *c, request *rq, const stream_order *o, exported *ret)
-{
-    stream_turn t = stream_begin_turn(c, STREAM_SENDING);
-    export_order order = {o->table, o->ranges, o->n_ranges, stream_page_bytes(c, &t, o->max_bytes)};
-    int r = storage_export(c->storage, rq, &order, ret);
-    stream_end_turn(&t);
-    if (o->left_bytes) /* as STREAM_SIZE measured it */
-        ret->left_bytes = stream_left_after(o->left_bytes, ret->page.n, !ret->next.p);
-    return r;
-}
-
-int co_fn stream_send_entries(void *arg, request *rq, const message *q, buf *reply)
-{
-    coordinator *c = arg;
-    stream_order o;
-    exported out = {0};
-    int r = stream_order_decode(q->body, rq->arena, &o, rq->err);
-    if (r == 0)
-        r = stream_accept_order(c, rq, q, &o);
-    if (r == 0)
-        r = export_entries(c, rq, &o, &out);
-    if (r == 0) {
-        stream_throttle(c, rq->env, q->peer, out.page.n);
-        stream_record_sent(c, q->peer, &o, out.page.n, out.left_bytes);
-        stream_page_encode(&(stream_page){out.next, out.left_bytes, buf_view(&out.page)}, reply);
-    }
-    buf_done(&out.page);
-    return r;
 }
 
 /* A read of rows may wait for peers, so it takes its turn afterwards, for the pause. */

@@ -63,7 +63,7 @@ static void put_share(buf *out, const internode_share *s)
     put_item(out, CONTEXT_SHARE, bytes_of(value, sizeof value));
 }
 
-/* Shares that are out of range leave the request without a level. */
+/* If the shares are out of range, the request gets no service level. */
 static internode_share read_share(const uint8_t *p)
 {
     const internode_share s = {get_be32(p), get_be16(p + 4), get_be16(p + 6)};

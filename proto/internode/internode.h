@@ -155,7 +155,7 @@ typedef struct internode_hello {
     uint32_t worker, workers; /* the sender's, and how many it has; zeros before release 0.5.0 */
     internode_compression compression; /* likewise; it needs `workers` */
     uint32_t dc_checksum;              /* with compression: CRC-32 of its data center's name */
-    uint32_t tag_checksum;             /* CRC-32 of its cluster_tag; 0: none. It needs `workers` */
+    uint32_t tag_checksum;             /* with workers: CRC-32 of its cluster_tag; 0: none */
 } internode_hello;
 
 typedef enum internode_verdict {
@@ -195,11 +195,11 @@ typedef enum internode_flags {
     FRAME_ONE_WAY = 4 /* no reply is wanted */
 } internode_flags;
 
-/* The service level of a request, by which a replica divides its long work. */
+/* The service level of a request. A replica divides its time for long requests by the shares. */
 typedef struct internode_share {
-    uint32_t level;     /* 0: it has none */
+    uint32_t level;     /* 0: the request has no service level */
     uint16_t shares;    /* 1 to 1,000 */
-    uint16_t slowed_ms; /* for how long the level may slow it */
+    uint16_t slowed_ms; /* how much longer the replica may delay the request for its level */
 } internode_share;
 
 typedef struct internode_frame {
@@ -216,7 +216,7 @@ typedef struct internode_frame {
     consistency cl; /* of a read: the level; ANY: the sender does not say */
     bytes body;
     bool may_use_reserve; /* as in a request */
-    bool is_capped;       /* of a read: it fails with ERR_OVERLOADED unless it is small */
+    bool is_capped;       /* a read that needs much memory fails with ERR_OVERLOADED */
     internode_share share;
 } internode_frame;
 
@@ -334,32 +334,33 @@ typedef struct forward_body {
 void forward_body_encode(const forward_body *b, buf *out);
 int forward_body_decode(bytes in, arena *a, forward_body *ret, err_info *e);
 
-/* STREAM_ENTRIES: what a table has in some ranges, as it is stored: the reply is a page of it. */
+/* Asks for a table's data in some ranges. */
 typedef struct stream_order {
     uuid table;
     partitioner partitioner;
-    uint32_t max_bytes; /* of entries; the giver may stop earlier */
+    uint32_t max_bytes; /* of a page; the sender may stop earlier */
     uint32_t n_ranges;
     const key_range *ranges; /* sorted, disjoint */
-    uint64_t left_bytes;     /* as the last page of it told; 0: there was none */
-    /* The newest SSTable format of which the receiver takes blocks. 0 is not sent, and means
+    uint64_t left_bytes;     /* the receiver's estimate of what is still to come; 0: it has none */
+    /* The newest SSTable format whose blocks the receiver accepts. 0 is not sent, and means
      * format 2. */
     uint8_t sstable_format;
 } stream_order;
-typedef struct stream_page {
-    bytes next;          /* what the next order begins with, a storage key; null: that was all */
-    uint64_t left_bytes; /* from there on, about */
-    bytes entries;       /* storage/maintenance/export.h */
-} stream_page;
 void stream_order_encode(const stream_order *o, buf *out);
 int stream_order_decode(bytes in, arena *a, stream_order *ret, err_info *e);
+
+/* STREAM_ENTRIES: the reply to a stream order. Only release 0.7.0 sends this verb. */
+typedef struct stream_page {
+    bytes next;          /* the storage key at which the next order begins; null: the end */
+    uint64_t left_bytes; /* an estimate of the bytes from there on */
+    bytes entries;       /* storage/maintenance/export.h */
+} stream_page;
 void stream_page_encode(const stream_page *p, buf *out);
-int stream_page_decode(bytes in, stream_page *ret, err_info *e);
 
 /* STREAM_SIZE: the reply to a stream order. */
 typedef struct stream_size {
     uint64_t bytes;    /* about */
-    bool has_sections; /* STREAM_SECTIONS serves better than STREAM_ENTRIES */
+    bool has_sections; /* blocks can be copied; without them, release 0.7.0 sends STREAM_ENTRIES */
 } stream_size;
 void stream_size_encode(const stream_size *s, buf *out);
 int stream_size_decode(bytes in, stream_size *ret, err_info *e);

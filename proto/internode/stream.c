@@ -64,18 +64,6 @@ void stream_page_encode(const stream_page *p, buf *out)
     buf_bytes(out, p->entries);
 }
 
-int stream_page_decode(bytes in, stream_page *ret, err_info *e)
-{
-    reader r = reader_of(in);
-    stream_page p = {.next = rd_nullable(&r)};
-    p.left_bytes = rd_vint(&r);
-    if (r.bad)
-        return malformed(e, "stream page");
-    p.entries = rd_take(&r, rd_left(&r));
-    *ret = p;
-    return 0;
-}
-
 void stream_size_encode(const stream_size *s, buf *out)
 {
     buf_vint(out, s->bytes);

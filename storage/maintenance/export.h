@@ -1,16 +1,15 @@
-/* export.h: reads stored entries in order, page by page, to stream a table's rows to another node.
+/* export.h: encodes stored entries, to stream them to another node in a window (export_window.h).
  *
- * A page is a run of entries, ascending by storage key:
+ * A run of entries ascends by storage key. Each entry is:
  *
  *   vint bytes that the key shares with the one before, vint length of the rest, the rest,
  *   vint length of the value, the value (format/entry.h)
  *
- * Entries are sent as they are stored, merged over memtables and SSTables, and include tombstones.
- * A partition may continue in the next page.
+ * Entries are sent as they are stored, and include tombstones. A partition may continue in the next
+ * run.
  *
- * Thread:  any worker; the work is done on a thread for long work, so that requests do not wait.
- * Errors:  ERR_CORRUPT, ERR_IO: a file cannot be read.
- * Suspend: storage_export.
+ * Thread: a plain stack of any thread.
+ * Errors: ERR_CORRUPT, ERR_IO: a file cannot be read.
  */
 #pragma once
 #include "base/buf.h"
@@ -21,19 +20,12 @@ typedef struct export_order {
     uuid table;
     const key_range *ranges; /* sorted, disjoint */
     uint32_t n_ranges;
-    uint32_t max_bytes; /* the page ends with the entry that reaches this size */
-    unsigned format;    /* the newest of which the receiver takes blocks; 0: format 2 */
+    uint32_t
+        merged_bytes; /* not 0: the window has only merged entries, and about this many bytes */
+    unsigned format;  /* the newest SSTable format whose blocks the receiver accepts; 0: format 2 */
 } export_order;
 
-typedef struct exported {
-    buf page;   /* the caller frees it, also after an error */
-    bytes next; /* the storage key to continue from, in the request's arena; null at the end */
-    uint64_t left_bytes; /* an estimate of the bytes from `next` on */
-} exported;
-
-int co_fn storage_export(storage *s, request *rq, const export_order *o, exported *ret);
-
-/* Encodes a run of entries, on a plain stack. It is not throttled: the stream paces whole pages. */
+/* Encodes a run of entries. It is not throttled: the stream paces whole pages. */
 typedef struct entry_run {
     env *env;
     buf *out;

@@ -9,10 +9,10 @@
 #include "storage/sstable/block/block_run.h"
 
 enum {
-    MEMTABLE_BYTES_MAX = 8 << 20, /* more are flushed instead of copied */
-    COPYABLE_BYTES_MIN = 4 << 10,
-    EARLY_END_DIVISOR = 8,   /* a window with this part of its size ends where a range does */
-    DICTIONARY_DIVISOR = 16, /* a dictionary is at most this part of what is copied with it */
+    MERGED_BYTES_MAX = 8 << 20,   /* larger memtables are flushed instead of copied */
+    COPYABLE_BYTES_MIN = 4 << 10, /* files with less in the ranges are merged with the memtables */
+    EARLY_END_DIVISOR = 8,        /* a window with this part of its size ends where a range does */
+    DICTIONARY_DIVISOR = 16,      /* a dictionary is at most this part of what is copied with it */
     ENTRIES_HEADER = 5,
     GIVE_WAY_SEEKS = 16,
 };
@@ -26,17 +26,18 @@ struct export_window {
     arena arena;
     key_range *ranges;
     uint32_t n_ranges;
-    unsigned format; /* export_order.format */
-    uint64_t size;   /* that is wanted */
+    uint32_t merged_bytes; /* as in export_order */
+    unsigned format;       /* as in export_order */
+    uint64_t size;         /* the bytes that the window should have */
     bytes end;
-    vec(sstable *) files;
-    buf memtables;  /* their entries */
-    bool overflows; /* they had more, so the window was shortened */
+    vec(sstable *) files; /* those that are sent one by one */
+    buf merged;           /* the entries of the memtables, and of any other files */
+    bool overflows;       /* they did not all fit, so the window was shortened */
     /* The position. */
-    size_t memtables_at, file;
+    size_t merged_at, file;
     uint32_t range;
     phase phase;
-    bool copies;    /* the blocks of the file */
+    bool copies;    /* the file is sent as blocks, and not only as entries */
     bool announced; /* the file's ITEM_FILE was sent */
     inner_blocks blocks;
     buf from; /* the next key of the head or the tail */
@@ -75,6 +76,7 @@ static export_window *window_new(storage *s, const export_order *o)
 {
     export_window *w = xzalloc(sizeof *w);
     w->storage = s;
+    w->merged_bytes = o->merged_bytes;
     w->format = o->format ? o->format : SSTABLE_FORMAT_2;
     arena_init_shared(&w->arena, 4096);
     set_ranges(w, o);
@@ -144,8 +146,8 @@ static void release_files(export_window *w)
     w->files.n = 0;
 }
 
-/* Appends the memtables' entries in the window's ranges to a run. */
-static void copy_memtables(export_window *w, entry_run *run)
+/* Fills w->merged from the window's ranges of the memtables, and optionally of the files. */
+static void merge_entries(export_window *w, bool with_files, entry_run *run)
 {
     scan s;
     arena sources;
@@ -153,15 +155,18 @@ static void copy_memtables(export_window *w, entry_run *run)
     scan_init_background(&s, w->storage->o.partitioner, &sources, SCAN_RANGES);
     for (unsigned i = 0; i < w->version->n_memtables; i++)
         scan_add_memtable(&s, w->version->memtables[i]);
-    w->memtables.n = 0;
-    *run = (entry_run){w->storage->env, &w->memtables, MEMTABLE_BYTES_MAX};
+    for (unsigned i = 0; with_files && i < w->version->n_sstables; i++)
+        if (touches(w, w->version->sstables[i]))
+            scan_add_sstable(&s, w->version->sstables[i]);
+    w->merged.n = 0;
+    *run = (entry_run){w->storage->env, &w->merged,
+                       w->merged_bytes ? w->merged_bytes : MERGED_BYTES_MAX};
     for (uint32_t i = 0; i < w->n_ranges && w->result == 0 && !run->full; i++)
         w->result = entry_run_add(run, &s, w->ranges[i], &w->err);
     scan_done(&s);
     arena_done(&sources);
 }
 
-/* A file with a corrupt block would fail each window again, whereas entries resume before it. */
 static void do_measure(void *arg)
 {
     export_window *w = arg;
@@ -178,8 +183,8 @@ static void do_measure(void *arg)
     }
     w->measured.copyable = copyable >= COPYABLE_BYTES_MIN && !damaged;
     entry_run run;
-    copy_memtables(w, &run);
-    w->measured.bytes += w->memtables.n;
+    merge_entries(w, false, &run);
+    w->measured.bytes += w->merged.n;
     w->overflows = run.full;
     buf_done(&run.last);
 }
@@ -245,8 +250,8 @@ static void end_inside(export_window *w, key_range k, uint64_t wanted)
 }
 
 /* A window prefers to end with a range. Its files then do not span the gap to the next one, which
- * another sender's files fill. */
-static void choose_end(export_window *w)
+ * another sender's files fill. Returns true if the ranges have too little data to copy blocks. */
+static bool choose_end(export_window *w)
 {
     uint64_t sum = 0;
     for (uint32_t i = 0; i < w->n_ranges; i++) {
@@ -254,12 +259,37 @@ static void choose_end(export_window *w)
         uint64_t n = range_bytes(w, k);
         if (sum + n > w->size + w->size / 2) {
             end_inside(w, k, w->size - sum);
-            return;
+            return false;
         }
         sum += n;
         if (sum > w->size / EARLY_END_DIVISOR && i + 1 < w->n_ranges) {
             end_at(w, k.to);
-            return;
+            return false;
+        }
+    }
+    return sum < COPYABLE_BYTES_MIN;
+}
+
+/* Ends the window at the key if that lies inside it. The key may be null. */
+static void end_no_later_than(export_window *w, bytes key)
+{
+    if (!key.p || !w->n_ranges || bytes_cmp(key, w->ranges[0].from) <= 0)
+        return;
+    const bytes to = w->ranges[w->n_ranges - 1].to;
+    if (!to.p || bytes_cmp(key, to) < 0)
+        end_at(w, key);
+}
+
+/* A window fails as a whole, so corrupt blocks get a window of their own. The rows before them then
+ * arrive, and each retry fails before it has sent much. */
+static void isolate_corruption(export_window *w)
+{
+    for (unsigned i = 0; i < w->version->n_sstables; i++) {
+        const sstable_damage *damages;
+        const unsigned n = sstable_damages(w->version->sstables[i], &w->arena, &damages);
+        for (unsigned k = 0; k < n; k++) {
+            end_no_later_than(w, damages[k].after);
+            end_no_later_than(w, damages[k].before);
         }
     }
 }
@@ -268,8 +298,9 @@ static void do_open(void *arg)
 {
     export_window *w = arg;
     entry_run run;
-    choose_end(w);
-    copy_memtables(w, &run);
+    isolate_corruption(w);
+    const bool merges_files = w->merged_bytes || choose_end(w);
+    merge_entries(w, merges_files, &run);
     w->overflows = run.full;
     if (run.full) {
         buf_u8(&run.last, 0);
@@ -277,7 +308,7 @@ static void do_open(void *arg)
     }
     buf_done(&run.last);
     release_files(w);
-    for (unsigned i = 0; i < w->version->n_sstables; i++)
+    for (unsigned i = 0; !merges_files && i < w->version->n_sstables; i++)
         if (touches(w, w->version->sstables[i]))
             vec_push(&w->files, sstable_ref(w->version->sstables[i]));
 }
@@ -288,12 +319,10 @@ int export_window_open(storage *s, const export_order *o, uint64_t size, export_
     must_be_home(s);
     storage_table *t = table_find(s, &o->table);
     TABLE_HOLD(t, s->env);
-    if (!t)
-        return err_set(err, ERR_NOT_FOUND, "the table has no data on this node");
     export_window *w = window_new(s, o);
     w->size = size < UINT64_MAX / 2 ? size : UINT64_MAX / 2;
-    int r = run_on_version(w, t, do_open, err);
-    if (r == 0 && w->overflows) {
+    int r = t ? run_on_version(w, t, do_open, err) : 0;
+    if (r == 0 && w->overflows && !w->merged_bytes) {
         try_to_flush(s, t);
         set_ranges(w, o);
         r = run_on_version(w, t, do_open, err);
@@ -310,6 +339,11 @@ bytes export_window_end(const export_window *w)
     return w->end;
 }
 
+bytes export_window_merged(const export_window *w)
+{
+    return buf_view(&w->merged);
+}
+
 /* ---- pages ---- */
 
 static void set_from(export_window *w, bytes key)
@@ -318,10 +352,10 @@ static void set_from(export_window *w, bytes key)
     buf_bytes(&w->from, key);
 }
 
-/* The next entries of the memtables. Their file needs no ITEM_FILE, because it is the first. */
-static void put_memtables(export_window *w)
+/* Appends the next merged entries. Their file needs no ITEM_FILE, because it is the first. */
+static void put_merged(export_window *w)
 {
-    bytes rest = bytes_from(buf_view(&w->memtables), w->memtables_at);
+    bytes rest = bytes_from(buf_view(&w->merged), w->merged_at);
     reader r = reader_of(rest);
     do {
         rd_vint(&r);
@@ -332,19 +366,21 @@ static void put_memtables(export_window *w)
     buf_u8(w->out, ITEM_ENTRIES);
     buf_be32(w->out, (uint32_t)rest.n);
     buf_bytes(w->out, rest);
-    w->memtables_at += rest.n;
+    w->merged_at += rest.n;
 }
 
-/* Copied blocks bring their dictionary, which a small part of a file is not worth. */
+/* Whether to send the file as blocks. The receiver then needs its dictionary, which does not pay
+ * for a small part of the file. A corrupt file is sent as entries, which the receiver validates. */
 static bool is_worth_copying(export_window *w, sstable *t)
 {
     const uint64_t least = (uint64_t)sstable_get_encoding(t).dictionary_bytes * DICTIONARY_DIVISOR;
     uint64_t n = 0;
     for (uint32_t i = 0; i < w->n_ranges && n < least; i++)
         n += sstables_range_bytes(&t, 1, w->ranges[i].from, w->ranges[i].to);
-    return has_copyable_format(w, t) && n >= least;
+    return has_copyable_format(w, t) && !sstable_is_suspect(t) && n >= least;
 }
 
+/* Appends the ITEM_FILE of a file, and decides whether its blocks are copied. */
 static int announce(export_window *w, sstable *t)
 {
     const sstable_encoding encoding = sstable_get_encoding(t);
@@ -456,8 +492,8 @@ static int put_item(export_window *w)
 static void do_read(void *arg)
 {
     export_window *w = arg;
-    if (w->memtables_at < w->memtables.n)
-        put_memtables(w);
+    if (w->merged_at < w->merged.n)
+        put_merged(w);
     while (w->result == 0 && w->out->n < w->out_max && w->file < w->files.n)
         w->result = put_item(w);
 }
@@ -469,7 +505,7 @@ int export_window_read(export_window *w, uint32_t max_bytes, buf *out, err_info 
     w->out = out;
     w->out_max = out->n + max_bytes;
     int r = run_job(w, do_read, err);
-    return r < 0 ? r : w->memtables_at < w->memtables.n || w->file < w->files.n;
+    return r < 0 ? r : w->merged_at < w->merged.n || w->file < w->files.n;
 }
 
 /* ---- closing ---- */
@@ -487,7 +523,7 @@ export_window *export_window_close(export_window *w)
     if (w->files.n)
         env_offload(w->storage->env, POOL_STREAM, do_close, w);
     vec_done(&w->files);
-    buf_done(&w->memtables);
+    buf_done(&w->merged);
     buf_done(&w->from);
     inner_blocks_done(&w->blocks);
     arena_done(&w->arena);

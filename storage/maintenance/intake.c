@@ -51,11 +51,6 @@ intake *intake_new(storage *s, const uuid *table, int64_t stream_s)
     return x;
 }
 
-uint64_t intake_bytes(const intake *x)
-{
-    return x->file.writer ? sstable_writer_size(x->file.writer) : 0;
-}
-
 /* ---- files ---- */
 
 /* For a check that the sender's data failed. It is no failure of this node's disk. */
@@ -168,12 +163,6 @@ static int put_entries(intake *x, bytes entries)
     return r;
 }
 
-static void do_put(void *arg)
-{
-    intake *x = arg;
-    x->result = put_entries(x, x->page);
-}
-
 /* ---- the items of a window ---- */
 
 static int take_file(intake *x, reader *in)
@@ -238,7 +227,7 @@ static void do_put_items(void *arg)
         x->result = take_item(x, &in);
 }
 
-static int co_fn put_page(intake *x, bytes page, void (*job)(void *arg), err_info *err)
+int intake_put_items(intake *x, bytes page, err_info *err)
 {
     storage *s = x->storage;
     must_be_home(s);
@@ -259,17 +248,7 @@ static int co_fn put_page(intake *x, bytes page, void (*job)(void *arg), err_inf
         density_choose(s, x->table, &(density_job){.bytes = x->received_bytes}, &x->options)
             .density;
     x->page = page;
-    return intake_run(x, job, err);
-}
-
-int intake_put(intake *x, bytes page, err_info *err)
-{
-    return put_page(x, page, do_put, err);
-}
-
-int intake_put_items(intake *x, bytes page, err_info *err)
-{
-    return put_page(x, page, do_put_items, err);
+    return intake_run(x, do_put_items, err);
 }
 
 /* ---- publishing ---- */

@@ -1,5 +1,4 @@
-/* intake.h: SSTables made of what another node sends: pages of entries (export.h), or the pages of
- * a window (export_window.h).
+/* intake.h: makes SSTables of the windows that another node sends (export_window.h).
  *
  * Pages are written to new files as they arrive. Publishing adds these files to the table,
  * atomically and durably. Unpublished data leaves no files behind, however the node stops.
@@ -20,9 +19,7 @@
 typedef struct intake intake;
 /* stream_s: when the stream began. Compaction treats the files of one stream as one. */
 intake *intake_new(storage *s, const uuid *table, int64_t stream_s);
-int co_fn intake_put(intake *x, bytes page, err_info *err);
 /* The pages of a window, in order. Publish after its last, and not before. */
 int co_fn intake_put_items(intake *x, bytes page, err_info *err);
-uint64_t intake_bytes(const intake *x); /* in the file that is being written */
 int co_fn intake_publish(intake *x, err_info *err);
 intake *co_fn intake_free(intake *x); /* NULL is fine; returns NULL */

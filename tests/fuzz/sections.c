@@ -27,13 +27,11 @@ static buf original; /* made once */
 static void decode_bodies(bytes in)
 {
     arena a;
-    stream_page entries;
     stream_size size;
     window_order order;
     window_page page;
     buf out = {0};
     arena_init(&a, 1024);
-    stream_page_decode(in, &entries, NULL);
     stream_size_decode(in, &size, NULL);
     window_page_decode(in, &page, NULL);
     if (window_order_decode(in, &a, &order, NULL) == 0) {

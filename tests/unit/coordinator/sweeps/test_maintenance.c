@@ -110,9 +110,8 @@ static void co_fn rebuild(testbed *t)
     data_create(t, 2);
     query_define(t->hosts, "CREATE INDEX ON ks.t (v)");
     sweep_command(t,
-                  &(sweep_targets){{VERB_STREAM_SIZE, VERB_STREAM_ENTRIES, VERB_STREAM_SECTIONS},
-                                   FIRST_DISK | SECOND_DISK,
-                                   "/ks/"},
+                  &(sweep_targets){
+                      {VERB_STREAM_SIZE, VERB_STREAM_SECTIONS}, FIRST_DISK | SECOND_DISK, "/ks/"},
                   "rebuild?keyspace=ks");
     data_await_everywhere(t, "SELECT count(*) FROM ks.t WHERE v = 10", "8");
 }

@@ -353,8 +353,7 @@ static char *co_fn begin_endless_removal(testbed *t)
 {
     data_create(t, 2);
     char *removal = host_lose(t->hosts + LAST);
-    sweep_begin(t, &(sweep_targets){
-                       .unknown_verbs = {VERB_STREAM_SIZE, VERB_STREAM_ENTRIES, VERB_STREAM_READ}});
+    sweep_begin(t, &(sweep_targets){.unknown_verbs = {VERB_STREAM_SIZE, VERB_STREAM_READ}});
     nodetool_launch(t->hosts, removal);
     testbed_sleep(t, 5 * (int64_t)SECOND);
     return removal;

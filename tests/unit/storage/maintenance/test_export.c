@@ -1,5 +1,4 @@
-/* A table's entries, exported page by page, make the same table elsewhere. */
-#include "storage/maintenance/export.h"
+/* A table's entries, exported in small merged windows, make the same table elsewhere. */
 #include "storage/maintenance/intake.h"
 #include "storage/maintenance/maintenance.h"
 #include "tests/unit/storage/small_node.h"
@@ -25,21 +24,29 @@ static void begin(node *n)
     }
 }
 
+/* Reads the window that begins at a key into one page. Returns where the next one begins. */
+static bytes read_window(node *n, const uuid *table, bytes at, buf *page, arena *a)
+{
+    err_info e = {0};
+    export_window *w;
+    export_order o = {*table, &(key_range){at, BYTES_NULL}, 1, SMALL_PAGE};
+    ok(export_window_open(n->s, &o, 0, &w, &e));
+    check(export_window_merged(w).n < 2 * SMALL_PAGE);
+    check(export_window_read(w, UINT32_MAX, page, &e) == 0);
+    at = arena_copy(a, export_window_end(w));
+    export_window_close(w);
+    return at;
+}
+
 /* Pages from `at` on, until there is no more or so many came; returns where to go on. */
 static bytes carry(node *n, intake *in, bytes at, unsigned pages, arena *a)
 {
     err_info e = {0};
-    uint64_t left = UINT64_MAX;
     for (; pages > 0 && at.p; pages--) {
-        key_range all = {at, BYTES_NULL};
-        exported out;
-        export_order o = {TABLE, &all, 1, SMALL_PAGE};
-        ok(storage_export(n->s, REQUEST(n->e, a, &e), &o, &out));
-        ok(intake_put(in, buf_view(&out.page), &e));
-        check(out.left_bytes <= left && (out.left_bytes > 0) == (out.next.p != NULL));
-        left = out.left_bytes;
-        at = out.next;
-        buf_done(&out.page);
+        buf page = {0};
+        at = read_window(n, &TABLE, at, &page, a);
+        ok(intake_put_items(in, buf_view(&page), &e));
+        buf_done(&page);
     }
     return at;
 }
@@ -73,8 +80,7 @@ static void refuse_main(void *arg)
     node *n = arg;
     err_info e = {0};
     arena a;
-    key_range all = {BYTES_EMPTY, BYTES_NULL};
-    exported out;
+    buf page = {0};
     arena_init(&a, 4096);
     begin(n);
     intake *in = intake_new(n->s, &OTHER, 1);
@@ -82,18 +88,26 @@ static void refuse_main(void *arg)
     in = intake_free(in);
     check(files(n, &OTHER) == 0 && count_all(n, &OTHER) == 0);
     in = intake_new(n->s, &OTHER, 1);
-    export_order o = {TABLE, &all, 1, SMALL_PAGE};
-    ok(storage_export(n->s, REQUEST(n->e, &a, &e), &o, &out));
-    ok(intake_put(in, buf_view(&out.page), &e));
-    check(intake_put(in, buf_view(&out.page), &e) == ERR_PROTOCOL); /* not behind what came */
-    ok(intake_put(in, buf_view(&out.page), &e));
-    out.page.n--;
-    check(intake_put(in, buf_view(&out.page), &e) == ERR_PROTOCOL);
+    read_window(n, &TABLE, BYTES_EMPTY, &page, &a);
+    ok(intake_put_items(in, buf_view(&page), &e));
+    check(intake_put_items(in, buf_view(&page), &e) == ERR_PROTOCOL); /* not behind what came */
+    ok(intake_put_items(in, buf_view(&page), &e));
+    page.n--;
+    check(intake_put_items(in, buf_view(&page), &e) == ERR_PROTOCOL);
     ok(intake_publish(in, &e));
     check(files(n, &OTHER) == 0);
-    buf_done(&out.page);
+    buf_done(&page);
     intake_free(in);
     arena_done(&a);
+    close_main(n);
+}
+
+static void unknown_main(void *arg)
+{
+    node *n = arg;
+    buf page = {0};
+    open_main(n);
+    check(!read_window(n, &(uuid){{99}}, BYTES_EMPTY, &page, NULL).p && !page.n);
     close_main(n);
 }
 
@@ -117,11 +131,18 @@ static void what_is_not_whole_leaves_nothing(void **state)
     run(refuse_main);
 }
 
+static void an_unknown_table_has_an_empty_window(void **state)
+{
+    (void)state;
+    run(unknown_main);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pages_make_the_same_table),
         cmocka_unit_test(what_is_not_whole_leaves_nothing),
+        cmocka_unit_test(an_unknown_table_has_an_empty_window),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -138,12 +138,11 @@ static int copy_all(copy *x)
 
 static bytes entries_of(copy *x, const uuid *table, const key_range *ranges, unsigned n)
 {
-    exported out;
+    export_window *w;
     err_info e = {0};
-    export_order o = {*table, ranges, n, UINT32_MAX};
-    ok(storage_export(x->n.s, REQUEST(x->n.e, &x->arena, &e), &o, &out));
-    bytes all = arena_copy(&x->arena, buf_view(&out.page));
-    buf_done(&out.page);
+    ok(export_window_open(x->n.s, &(export_order){*table, ranges, n, UINT32_MAX}, 0, &w, &e));
+    bytes all = arena_copy(&x->arena, export_window_merged(w));
+    export_window_close(w);
     return all;
 }
 
@@ -333,6 +332,24 @@ static void a_large_memtable_is_flushed(void **state)
         run(seed, large_memtable_main);
 }
 
+static void small_main(void *arg)
+{
+    copy *x = arg;
+    open_main(&x->n);
+    write_file(x, 3);
+    write_file(x, 3);
+    write_rows(x, 3);
+    check(copy_all(x) == 0 && stats_of(x, &OTHER).sstables == 1);
+    check_copy(x, entries_of(x, &TABLE, x->ranges, 1));
+    close_main(&x->n);
+}
+
+static void small_files_become_one(void **state)
+{
+    (void)state;
+    run(1, small_main);
+}
+
 /* ---- compaction afterwards ---- */
 
 static void check_levels(copy *x)
@@ -437,6 +454,35 @@ static void a_corrupt_block_is_refused(void **state)
     run(1, corrupt_main);
 }
 
+/* The first attempt finds the corrupt block, and the second delivers all rows before it. */
+static void resume_main(void *arg)
+{
+    copy *x = arg;
+    const sstable_damage *damage;
+    open_main(&x->n);
+    write_file(x, 1500);
+    sstable *source = table_find(x->n.s, &TABLE)->version->sstables[0];
+    write_file(x, 1500);
+    damage_file(&x->n, sstable_path(source), 50);
+    check(copy_all(x) == ERR_CORRUPT && sstable_damages(source, &x->arena, &damage) == 1);
+    check_nothing_is_left(x);
+    check(copy_all(x) == ERR_CORRUPT);
+    check_copy(x, entries_of(x, &TABLE, &(key_range){BYTES_EMPTY, damage->after}, 1));
+
+    x->ranges[0].from = damage->after;
+    x->sent_bytes = 0;
+    check(copy_all(x) == ERR_CORRUPT && x->sent_bytes < sstable_size(source) / 4);
+    x->ranges[0].from = damage->before;
+    check(copy_all(x) == 0);
+    close_main(&x->n);
+}
+
+static void a_window_ends_before_a_corrupt_block(void **state)
+{
+    (void)state;
+    run(1, resume_main);
+}
+
 /* A peer's request has an account. A scan cannot wait for memory, so that must not fail it. */
 static void exhausted_main(void *arg)
 {
@@ -496,8 +542,10 @@ TEST_MAIN()
         cmocka_unit_test(blocks_stay_compressed_and_outlive_a_compaction),
         cmocka_unit_test(value_blocks_are_copied_if_the_receiver_writes_them),
         cmocka_unit_test(a_large_memtable_is_flushed),
+        cmocka_unit_test(small_files_become_one),
         cmocka_unit_test(no_strategy_rewrites_a_stream),
         cmocka_unit_test(a_corrupt_block_is_refused),
+        cmocka_unit_test(a_window_ends_before_a_corrupt_block),
         cmocka_unit_test(a_window_is_read_although_requests_hold_all_memory),
         cmocka_unit_test(a_window_is_published_whole_or_not_at_all),
     };

@@ -33,35 +33,12 @@ static int collect_garbage(scene *x)
 
 /* ---- streaming from TABLE to OTHER ---- */
 
-static int publish_and_free(scene *x, intake *to, int r)
-{
-    r = r < 0 ? r : intake_publish(to, &x->n.err);
-    intake_free(to);
-    return r;
-}
-
-static int stream_entries(scene *x)
-{
-    key_range rest = {scene_bound(x, 1), scene_bound(x, 5)};
-    intake *to = intake_new(x->n.s, &OTHER, 1);
-    int r = 0;
-    while (r == 0 && rest.from.p) {
-        exported page = {0};
-        r = storage_export(x->n.s, &x->rq, &(export_order){TABLE, &rest, 1, 4096}, &page);
-        if (r == 0)
-            r = intake_put(to, buf_view(&page.page), &x->n.err);
-        rest.from = page.next;
-        buf_done(&page.page);
-    }
-    return publish_and_free(x, to, r);
-}
-
-static int stream_window(scene *x)
+static int stream_table(scene *x, uint32_t merged_bytes)
 {
     const key_range ranges[] = {{scene_bound(x, 0), scene_bound(x, 4)}, {scene_bound(x, 5)}};
+    const export_order order = {TABLE, ranges, ARRAY_LEN(ranges), merged_bytes};
     export_window *from;
-    int r = export_window_open(x->n.s, &(export_order){TABLE, ranges, ARRAY_LEN(ranges)}, 1 << 30,
-                               &from, &x->n.err);
+    int r = export_window_open(x->n.s, &order, 1 << 30, &from, &x->n.err);
     if (r < 0)
         return r;
     intake *to = intake_new(x->n.s, &OTHER, 1);
@@ -72,7 +49,19 @@ static int stream_window(scene *x)
         buf_done(&page);
     }
     export_window_close(from);
-    return publish_and_free(x, to, r);
+    r = r < 0 ? r : intake_publish(to, &x->n.err);
+    intake_free(to);
+    return r;
+}
+
+static int stream_entries(scene *x)
+{
+    return stream_table(x, UINT32_MAX);
+}
+
+static int stream_window(scene *x)
+{
+    return stream_table(x, 0);
 }
 
 /* ---- imports into OTHER ---- */
