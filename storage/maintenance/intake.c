@@ -19,22 +19,22 @@ struct intake {
     storage *storage;
     storage_table *table;
     held_table hold;
-    storage_table_options options;
-    block_density density; /* of files without copied blocks */
-    uint64_t received_bytes;
+    storage_table_options options; /* of the next file */
+    block_density density;         /* of the next file; copied blocks keep their own */
+    uint64_t received_bytes;       /* in all pages so far */
     int64_t stream_s;
     new_file file;
     buf key; /* the last one that came */
     struct {
-        unsigned format; /* of its blocks; 0: none come */
+        unsigned format; /* of the copied blocks; 0: the file comes as entries */
         compression_kind compression;
         bytes dictionary;
         sstable_stats stats;
-        arena keys; /* of the statistics, and the dictionary */
+        arena keys; /* holds the keys of the statistics, and the dictionary */
         unsigned level;
     } source;             /* the sender's file, from ITEM_FILE */
     vec(sstable *) fresh; /* finished, and not yet published */
-    bytes page;           /* of the job under way */
+    reader page;          /* the items that are still to be written */
     int result;
     err_info err;
 };
@@ -200,10 +200,10 @@ static int take_last_key(intake *x, reader *in)
     return refuse(x, sstable_writer_end_copy(x->file.writer, key, &x->err));
 }
 
-static int take_item(intake *x, reader *in)
+static int take_item(intake *x, uint8_t tag, reader *in)
 {
     bytes entries;
-    switch (rd_u8(in)) {
+    switch (tag) {
     case ITEM_FILE:
         return take_file(x, in);
     case ITEM_ENTRIES:
@@ -218,13 +218,23 @@ static int take_item(intake *x, reader *in)
     }
 }
 
+/* Writes the page's items up to the next ITEM_FILE, after which worker 0 must plan that file. */
 static void do_put_items(void *arg)
 {
     intake *x = arg;
-    reader in = reader_of(x->page);
-    x->result = 0;
-    while (x->result == 0 && rd_left(&in))
-        x->result = take_item(x, &in);
+    uint8_t tag;
+    do {
+        tag = rd_u8(&x->page);
+        x->result = take_item(x, tag, &x->page);
+    } while (x->result == 0 && rd_left(&x->page) && tag != ITEM_FILE);
+}
+
+/* Chooses the options and the density of the next file. */
+static void plan_file(intake *x)
+{
+    const density_job job = {.bytes = x->received_bytes};
+    x->options = x->table->options;
+    x->density = density_choose(x->storage, x->table, &job, &x->options).density;
 }
 
 int intake_put_items(intake *x, bytes page, err_info *err)
@@ -242,13 +252,15 @@ int intake_put_items(intake *x, bytes page, err_info *err)
         return ERR_NO_SPACE;
     }
     publish_name_directory(s, x->table);
-    x->options = x->table->options;
     x->received_bytes += page.n;
-    x->density =
-        density_choose(s, x->table, &(density_job){.bytes = x->received_bytes}, &x->options)
-            .density;
-    x->page = page;
-    return intake_run(x, do_put_items, err);
+    x->page = reader_of(page);
+    int r = 0;
+    while (r == 0 && rd_left(&x->page)) {
+        if (!x->file.writer)
+            plan_file(x);
+        r = intake_run(x, do_put_items, err);
+    }
+    return r;
 }
 
 /* ---- publishing ---- */
