@@ -305,6 +305,11 @@ bool messaging_is_stopped(messaging *m, env *e)
     return m && background_is_stopping(&lane_of(m, e)->tasks);
 }
 
+void co_fn messaging_sleep_until(messaging *m, env *e, int64_t deadline)
+{
+    background_sleep(&lane_of(m, e)->tasks, deadline);
+}
+
 /* ---- which host has an address ---- */
 
 typedef struct expectation {
