@@ -17,7 +17,6 @@ enum {
     YIELD_US = 1000000, /* after a request */
     PAUSE_FACTOR = 4,
     PAUSE_MAX_US = 20000,
-    STOP_CHECK_US = 200000,
     WINDOW_BYTES = 256 << 20,
     WINDOW_S = 4,     /* a limit makes windows small enough to send in this time */
     WINDOWS_MAX = 16, /* of what a job has left; large tables get larger files, not more */
@@ -66,10 +65,7 @@ void co_fn stream_throttle(coordinator *c, env *e, const char *peer, size_t byte
         int64_t other_dc_at = reserve(c, STREAM_LIMIT_OTHER_DCS, bytes, now);
         at = other_dc_at > at ? other_dc_at : at;
     }
-    while (at - env_mono_us(e) > STOP_CHECK_US && !messaging_is_stopped(c->messaging, e))
-        env_sleep_us(e, STOP_CHECK_US);
-    if (!messaging_is_stopped(c->messaging, e))
-        env_sleep_until(e, at);
+    messaging_sleep_until(c->messaging, e, at);
 }
 
 /* The bytes that the limits let through in so many seconds, up to `most`. */
