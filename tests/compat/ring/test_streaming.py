@@ -252,3 +252,34 @@ def test_the_previous_release_sends_and_gets_streams(earlier):
         check_rows(ring, late, 'tiered')
     finally:
         ring.remove()
+
+
+@with_release(PREVIOUS)
+def test_tables_without_blocks_move_to_and_from_the_previous_release(earlier):
+    """Each row has one replica, so nothing hides a loss. Release 0.7.0 asks for such tables with STREAM_ENTRIES."""
+    ring = Ring(2)
+    old, new = ring.nodes
+    old.path = earlier
+    try:
+        old.start()
+        with ring.cluster(old) as c:
+            session = c.connect()
+            create(session, 1, 'tiered')
+            session.execute('CREATE TABLE s.tiny (k int PRIMARY KEY)')
+            session.execute('CREATE TABLE s.unflushed (k int PRIMARY KEY, v blob)')
+            for first in (0, 10):
+                run(session, 'INSERT INTO s.tiny (k) VALUES (?)', [(k,) for k in range(first, first + 10)])
+                ring.nodetool(old, 'flush', 's')
+            run(session, 'INSERT INTO s.tiered (k, v) VALUES (?, ?)', [(k, value(k)) for k in range(ROWS) if k % 100])
+            new.start()
+            assert new.log_lines('Streamed system_auth.ilion_service_levels: 0 bytes')  # the sender lacks this table
+            ring.wait_states({'UN': 2})
+            ring.nodetool(old, 'cleanup', 's')
+            run(session, 'INSERT INTO s.unflushed (k, v) VALUES (?, ?)', [(k, value(k)) for k in range(ROWS) if k % 100])
+            ring.nodetool(new, 'decommission', '-f')
+            new.stop()
+            assert old.log_lines('Streamed s.unflushed') and not copied_bytes(old, 'unflushed')
+            assert {row.k for row in session.execute('SELECT k FROM s.tiny')} == set(range(20))
+        check_rows(ring, old, 'tiered', 'unflushed')
+    finally:
+        ring.remove()
