@@ -7,7 +7,7 @@
 
 enum { NAMED_MAX = 5 };
 
-/* Names the first of the flagged endpoints. Returns NULL if there are none. */
+/* Lists the addresses of up to NAMED_MAX flagged endpoints. Returns NULL if none is flagged. */
 static const char *list_nodes(const ring *r, const bool *is_listed, arena *a)
 {
     const char *list = NULL;
@@ -70,10 +70,10 @@ const char *readiness_majority_advice(const ring *r, const uuid *removed, arena 
 
 int readiness_check_majority(const ring *r, err_info *err)
 {
-    int lead = 0;
+    int up_minus_down = 0;
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
-        lead += !readiness_has_vote(e, NULL) ? 0 : e->alive ? 1 : -1;
-    if (lead > 0)
+        up_minus_down += !readiness_has_vote(e, NULL) ? 0 : e->alive ? 1 : -1;
+    if (up_minus_down > 0)
         return 0;
     arena a;
     arena_init(&a, 512);
@@ -109,7 +109,7 @@ static const char *describe_lacking(altered_check *c, const char *which, const u
                         list_nodes(c->ring, is_lacking, &c->arena));
 }
 
-/* Returns which replicas of the range are too few, or NULL. */
+/* Returns why the token's range has too few old or new replicas, or NULL if it has enough. */
 static const char *find_lacking(altered_check *c, bytes token)
 {
     uint16_t old[RING_NODES_MAX], new[RING_NODES_MAX];

@@ -21,7 +21,7 @@ int readiness_check_majority(const ring *r, err_info *err);
 int readiness_check_replicas(const ring *r, const keyspace *ks, const replication *to,
                              const bool *is_skipped, err_info *err);
 
-/* Names the first nodes that are down, in the arena. Returns NULL if all are up. */
+/* Lists up to five nodes that are down, in the arena. Returns NULL if all are up. */
 const char *readiness_list_down(const ring *r, arena *a);
 /* Names the flagged endpoints, of which there is at least one, as replicas that a change needs:
  * "/10.0.0.3, which is down and has replicas of keyspace shop". The text is in the arena. */

@@ -66,7 +66,7 @@ typedef struct round_plan {
     stream_plan plan;
     range_list **lists;
     unsigned waiting;   /* tables with missing ranges whose senders are down */
-    const keyspace *ks; /* that is being planned */
+    const keyspace *ks; /* the keyspace that is being planned */
 } round_plan;
 
 static void release_lists(round_plan *p)
@@ -130,7 +130,7 @@ static void skip_ranges(stream_session *x, const table *t, const uuid *progress_
     x->last_skipped = t->in;
 }
 
-/* Counts a table that waits. The first one gives the round its message. */
+/* Counts a table that waits for replicas. The round's error message names those of the first. */
 static void note_waiting(stream_session *x, round_plan *p)
 {
     if (!p->waiting++)
@@ -382,10 +382,11 @@ static int co_fn run_round(stream_session *x, err_info *err)
 /* The ranges of a keyspace whose stream may have missed acknowledged writes. */
 typedef struct stream_gaps {
     key_ranges waiting;  /* a replica that is needed is down */
-    key_ranges doubtful; /* by gossip, no replica is sound */
+    key_ranges doubtful; /* gossip says that every replica may lack rows */
 } stream_gaps;
 
-/* A new replica that takes the place of a sound one needs only that one. */
+/* Finds the gaps of a keyspace. A new replica that takes the place of a sound one needs no other
+ * sender. */
 static stream_gaps find_gaps(const stream_session *x, const ring *r, const keyspace *ks, arena *a)
 {
     const bool is_lost = x->goal == STREAM_LOST;

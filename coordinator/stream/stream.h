@@ -38,7 +38,7 @@ void stream_gained_progress(const coordinator *c, uint64_t *ret_done, uint64_t *
 /* Returns why the last round of stream_gained_ranges failed, while it retries. Returns NULL if it
  * is not running. */
 const err_info *stream_gained_obstacle(const coordinator *c);
-/* Whether it has such an obstacle, and has received nothing since it met that. */
+/* Whether the last round failed, and nothing has been received since. */
 bool stream_gained_is_blocked(const coordinator *c);
 
 /* Streams all ranges of a node that has lost its data; it then has every write that a quorum

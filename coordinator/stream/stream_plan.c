@@ -162,8 +162,8 @@ bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n,
     return meets_every_quorum(sources, all);
 }
 
-/* The replicas that are down and worth waiting for. A node that restores lost rows waits for none
- * that is being removed or replaced. */
+/* Returns the replicas that are down. If the stream restores lost rows, it omits those that are
+ * being removed or replaced, because they will not return. */
 static replicas find_awaited(const ring *r, const replicas *current, bool restores)
 {
     replicas found = {.n = 0};
@@ -245,7 +245,7 @@ static void assign_predecessor(planner *x, const replicas *current, const replic
 }
 
 /* Whether the new replication omits the data center, and none of its members is up. */
-static bool is_abandoned(const ring *r, const replication *to, const char *dc)
+static bool is_dead_dropped_dc(const ring *r, const replication *to, const char *dc)
 {
     if (to->strategy != STRATEGY_NETWORK_TOPOLOGY || replication_in_dc(to, dc))
         return false;
@@ -260,7 +260,7 @@ unsigned stream_omit_abandoned(const ring *r, const replication *to, uint16_t *o
     unsigned kept = 0;
     for (unsigned i = 0; i < n; i++) {
         const endpoint *e = &r->endpoints[old[i]];
-        if (e->alive || !is_abandoned(r, to, e->dc))
+        if (e->alive || !is_dead_dropped_dc(r, to, e->dc))
             old[kept++] = old[i];
     }
     return kept ? kept : n;

@@ -46,7 +46,7 @@ typedef struct stream_plan {
     stream_source *sources;
     unsigned n;
     key_ranges waiting; /* ranges whose senders are down; skipped if `optional` */
-    bool *is_awaited;   /* by endpoint: it is down, and `waiting` or `lacks_quorum` is due to it */
+    bool *is_awaited;   /* by endpoint: it is down, and causes `waiting` or `lacks_quorum` */
     /* The live replicas of the ranges that come from one sender or from none. Unless
      * `must_compare`, that sender has all that this node needs. */
     stream_source *compared;
@@ -61,13 +61,14 @@ stream_plan stream_plan_make(const stream_plan_input *q, arena *a);
  * that can send the range. `missing` flags the endpoints that cannot. */
 bool stream_quorums_have_source(const ring *r, const uint16_t *list, unsigned n, const char *dc,
                                 const bool *missing);
-/* In a change of replication: whether the replicas of a range that stay must compare too. They must
- * if one goes, which alone may have a write, or if some were missing from the old factor. */
+/* In a change of replication: whether the replicas that keep a range must also compare it with the
+ * old replicas. They must if a replica loses the range, because it alone may have a write, or if
+ * the range had fewer replicas than its old replication factor. */
 bool stream_compares_all(const replication *from, const uint16_t *old, unsigned n_old,
                          const uint16_t *new, unsigned n_new);
-/* In a change of replication: removes from the old replicas of a range those in abandoned data
- * centers, which are down as a whole and have no replicas in `to`. The change does not wait for
- * them, unless they are the only replicas. Returns the new length. */
+/* In a change of replication: removes from a range's old replicas those whose whole data center is
+ * down and has no replicas in `to`, so that the change does not wait for them. If they are the only
+ * replicas, they stay. Returns the new length. */
 unsigned stream_omit_abandoned(const ring *r, const replication *to, uint16_t *old, unsigned n);
 /* In a change of replication: whether the old replicas of a range that are not missing have every
  * write that was acknowledged by a quorum, of all of them or of those in the receiver's data

@@ -11,7 +11,7 @@
 #include "storage/table/table.h"
 
 enum {
-    STEPS_MAX = 16, /* to a key; a seek costs about as much */
+    STEPS_MAX = 16, /* a cursor steps this often toward a key before it seeks */
     DESCRIPTORS_MAX = 128,
 };
 
@@ -35,7 +35,7 @@ bool staging_wants(const staging *s, bytes key)
     return i < s->n_ranges && bytes_cmp(s->ranges[i].from, key) <= 0;
 }
 
-/* Looks at the first key behind each range. */
+/* Seeks to the end of each range, and checks that the next key lies in another range. */
 int staging_wants_all(const staging *s, sstable *t, err_info *err)
 {
     sstable_iter *it = sstable_iter_new(t);
@@ -53,7 +53,7 @@ int staging_wants_all(const staging *s, sstable *t, err_info *err)
     return r < 0 ? r : !has_more;
 }
 
-/* Returns the length of the key's partition prefix, unless the work has to end. */
+/* Returns the length of the key's partition prefix, or an error for a bad key or a stop. */
 static int check_key(const staging *s, bytes key, err_info *err)
 {
     size_t partition_size = key_partition_length(s->partitioner, key);
@@ -83,17 +83,17 @@ static int finish(sstable_writer *w, int result, err_info *err)
 typedef struct cursor {
     sstable *table;
     sstable_iter *it;     /* NULL: it is not in use */
-    uint64_t first, last; /* the key_head of its keys from the iterator on lies between these */
+    uint64_t first, last; /* bounds of the key_head of its remaining keys */
 } cursor;
 
-/* It is asked about ascending keys. */
+/* Finds the entries of a key in several SSTables. The keys must ascend. */
 typedef struct lookup {
     vec(cursor) cursors;
     buf partition;          /* the prefix of the last key */
     vec(cursor *) possible; /* the cursors that may have that partition */
-    buf known, merged;
+    buf known, merged; /* the values of the key so far, merged; and a buffer for the next merge */
     arena scratch;
-    bool has_found; /* a redundant entry */
+    bool found_redundant; /* at least one entry was redundant */
 } lookup;
 
 static void enter_partition(lookup *l, bytes prefix)
@@ -114,7 +114,7 @@ static bool is_before(const sstable_iter *it, bytes key)
     return sstable_iter_valid(it) && bytes_cmp(sstable_iter_key(it), key) < 0;
 }
 
-/* Moves forward. 1: the cursor is at an entry with this key. */
+/* Moves the cursor forward to the key. Returns 1 if the SSTable has an entry with it. */
 static int cursor_find(cursor *c, bytes key, err_info *err)
 {
     const bool is_new = !c->it;
@@ -130,7 +130,7 @@ static int cursor_find(cursor *c, bytes key, err_info *err)
     return bytes_eq(sstable_iter_key(c->it), key);
 }
 
-/* Merges a value into l->known. 1: that has not changed. */
+/* Merges a value into l->known. Returns 1 if the value added nothing. */
 static int add_known(lookup *l, uint8_t part, bytes value, err_info *err)
 {
     const buf before = l->known;
@@ -146,7 +146,7 @@ static int add_known(lookup *l, uint8_t part, bytes value, err_info *err)
     return r < 0 ? r : bytes_eq(buf_view(&before), buf_view(&l->known));
 }
 
-/* 1: the entries of this key in the other SSTables merge to the same with and without the value. */
+/* Returns 1 if the value adds nothing to the entries of its key in the other SSTables. */
 static int is_redundant(const staging *s, lookup *l, bytes key, bytes value, err_info *err)
 {
     int r = check_key(s, key, err);
@@ -172,7 +172,7 @@ static int is_redundant(const staging *s, lookup *l, bytes key, bytes value, err
 typedef struct trim {
     const staging *staging;
     const char *path;
-    lookup *others; /* what they make redundant is left out; may be NULL */
+    lookup *others; /* entries that these SSTables make redundant are omitted; may be NULL */
     sstable_write_options options;
     sstable_writer *writer; /* NULL: no entry was wanted so far */
     buf last;
@@ -186,7 +186,7 @@ static int keep_entry(trim *x, bytes key, bytes value, err_info *err)
     buf_bytes(&x->last, key);
     int r = x->others ? is_redundant(x->staging, x->others, key, value, err) : 0;
     if (r > 0) {
-        x->others->has_found = true;
+        x->others->found_redundant = true;
         return 0;
     }
     if (r == 0 && !x->writer)
@@ -206,7 +206,7 @@ static int keep_range(trim *x, sstable_iter *it, const key_range *k, err_info *e
     return r;
 }
 
-/* 1: no entry was kept, and `to` is an empty file. */
+/* Copies the wanted entries to the new file `to`. Returns 1 if there are none, and it is empty. */
 static int copy_wanted(const staging *s, sstable *t, lookup *others, const char *to, err_info *err)
 {
     trim x = {s, to, others, s->options};
@@ -250,7 +250,7 @@ int staging_trim(const staging *s, const char *from, const char *to, err_info *e
 typedef struct reduction {
     staging staging; /* wants all keys */
     const char *directory;
-    vec(sstable *) settled;
+    vec(sstable *) settled; /* the SSTables that need no rewrite, or have had it */
     atomic_int descriptors;
     arena arena;
     err_info *err;
@@ -261,7 +261,7 @@ static const char *path_of(reduction *x, uint64_t generation, const char *ending
     return arena_printf(&x->arena, "%s/%" PRIu64 "%s", x->directory, generation, ending);
 }
 
-static bool has_one_name(env *e, const char *path)
+static bool has_one_link(env *e, const char *path)
 {
     file_id id;
     return env_file_id(e, path, &id, NULL) == 0 && id.links == 1;
@@ -273,7 +273,7 @@ static int open_staged(reduction *x, const char *path, sstable **ret)
     return sstable_open(x->staging.env, &from, ret, x->err);
 }
 
-static int settle(reduction *x, const char *path)
+static int add_settled(reduction *x, const char *path)
 {
     sstable *t;
     int r = open_staged(x, path, &t);
@@ -288,9 +288,9 @@ static cursor cursor_of(sstable *t)
     return (cursor){t, NULL, key_head(st->min_key, 0), key_head(st->max_key, 0)};
 }
 
-typedef enum reduced { REDUCED_PARTLY, REDUCED_WHOLLY, REDUCED_NOT } reduced;
+typedef enum reduced { REDUCED_PARTLY, REDUCED_WHOLLY, REDUCED_NOTHING } reduced;
 
-/* Writes what the settled SSTables lack of t to the file `to`. Returns a `reduced`. */
+/* Writes the entries of t that the settled SSTables lack to `to`. Returns a `reduced`. */
 static int copy_missing(reduction *x, sstable *t, const char *to)
 {
     const cursor span = cursor_of(t);
@@ -310,7 +310,7 @@ static int copy_missing(reduction *x, sstable *t, const char *to)
     buf_done(&l.known);
     buf_done(&l.merged);
     arena_done(&l.scratch);
-    return r < 0 ? r : !l.has_found ? REDUCED_NOT : r ? REDUCED_WHOLLY : REDUCED_PARTLY;
+    return r < 0 ? r : !l.found_redundant ? REDUCED_NOTHING : r ? REDUCED_WHOLLY : REDUCED_PARTLY;
 }
 
 static int reduce_file(reduction *x, uint64_t generation)
@@ -330,7 +330,7 @@ static int reduce_file(reduction *x, uint64_t generation)
     if (r == REDUCED_PARTLY)
         r = env_rename(e, rest, path, x->err);
     env_unlink(e, rest, NULL);
-    return r < 0 ? r : settle(x, path);
+    return r < 0 ? r : add_settled(x, path);
 }
 
 int staging_reduce(const staging *s, const char *directory, const uint64_t *generations, size_t n,
@@ -345,12 +345,12 @@ int staging_reduce(const staging *s, const char *directory, const uint64_t *gene
     map fresh = {.arena = &x.arena}; /* their paths */
     for (const uint64_t *g = generations; g < generations + n; g++) {
         const char *path = path_of(&x, *g, "-Data.ldb");
-        if (has_one_name(s->env, path))
+        if (has_one_link(s->env, path))
             map_put(&fresh, bytes_str(path), &x);
     }
     int r = 0;
     for (unsigned i = 0; r == 0 && fresh.n && i < found.n; i++)
-        r = map_get(&fresh, bytes_str(found.sstables[i])) ? 0 : settle(&x, found.sstables[i]);
+        r = map_get(&fresh, bytes_str(found.sstables[i])) ? 0 : add_settled(&x, found.sstables[i]);
     for (const uint64_t *g = generations; r == 0 && g < generations + n; g++)
         r = map_get(&fresh, bytes_str(path_of(&x, *g, "-Data.ldb"))) ? reduce_file(&x, *g) : 0;
     for (size_t i = 0; i < x.settled.n; i++)
@@ -402,7 +402,7 @@ void staging_remove_unshared(env *e, const char *directory)
     arena_init(&a, 4096);
     const file_census found = staging_count_files(e, directory, &a);
     for (unsigned i = 0; i < found.n; i++)
-        if (has_one_name(e, found.sstables[i]))
+        if (has_one_link(e, found.sstables[i]))
             env_unlink(e, found.sstables[i], NULL);
     arena_done(&a);
 }

@@ -26,10 +26,11 @@ int staging_wants_all(const staging *s, sstable *t, err_info *err);
  * Returns 1, and writes nothing, if all entries are wanted. */
 int staging_trim(const staging *s, const char *from, const char *to, err_info *err);
 
-/* Rewrites these SSTables of a directory, in this order, without the entries that add nothing to
- * its other SSTables and to the earlier ones. So all of them together still merge to the same rows.
+/* Rewrites these SSTables of a directory, in this order, without redundant entries. An entry is
+ * redundant if the directory's other SSTables, and those rewritten before, give the same rows
+ * without it.
  * An SSTable that keeps no entry becomes the empty file <generation>.empty. One that is missing is
- * skipped, and so is one with several names, whose rewrite would free no space. */
+ * skipped, and so is one with other hard links, whose rewrite would free no space. */
 int staging_reduce(const staging *s, const char *directory, const uint64_t *generations, size_t n,
                    err_info *err);
 
@@ -41,10 +42,11 @@ typedef struct file_census {
     map by_generation;     /* from a uint64_t to one of those paths */
 } file_census;
 file_census staging_count_files(env *e, const char *directory, arena *a);
-/* Deletes those SSTables below a directory that have no other name, as far as possible. */
+/* Deletes those SSTables below a directory that have no other hard link. Errors are ignored. */
 void staging_remove_unshared(env *e, const char *directory);
-/* On worker 0: deletes the SSTables of a directory that are links to those of the table. A table
- * with two names of one file would take it for a snapshot's, and never compact it on a tight disk.
+/* On worker 0: deletes the SSTables of a directory that are hard links to those of the table.
+ * The table would otherwise assume that a snapshot has these files, and would never compact them
+ * on a tight disk.
  */
 struct storage;
 int co_fn staging_remove_loaded(struct storage *s, const uuid *table, const char *directory,

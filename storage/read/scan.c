@@ -217,14 +217,14 @@ static int open_file(scan *s, scan_source *x, err_info *err)
     return r;
 }
 
-/* The part of the entry that the file stands on; 0: it is none of the partition. */
+/* Returns the PART_* of the file's current entry, or 0 if that is not in the partition. */
 static uint8_t part_of_file(const scan *s, const scan_source *x)
 {
     return sstable_iter_valid(x->it) ? entry_part_in(s->partition, sstable_iter_key(x->it)) : 0;
 }
 
-/* Opens a file that may have the partition, and seeks the key. A file that took no part in the
- * prelude hands over its range tombstones first. They all lie ahead, as its rows do. */
+/* Opens a file that may have the partition, and seeks the key. A file that is opened after the
+ * prelude first passes its range tombstones to s->ranges. None covers a row that was read. */
 static int open_in_partition(scan *s, scan_source *x, bytes key, err_info *err)
 {
     bool has_late_ranges =
@@ -282,7 +282,7 @@ static void co_fn start_sure_files(scan *s)
     scan_start_files(s, sure, n);
 }
 
-/* Moves the scan to the key of x, which has left the heap, and takes the other sources with it. */
+/* Moves the scan to the key of x, which has left the heap, and pops all sources with that key. */
 static int take_key_of(scan *s, scan_source *x, err_info *err)
 {
     s->current[0] = x;
@@ -321,8 +321,8 @@ static void begin_seek(scan *s, bytes key, bool backward)
     }
 }
 
-/* In the direction of the scan, no row or range of the partition in this file precedes the result.
- */
+/* Returns the first key, in the scan's direction, that a row or range tombstone of the partition
+ * can have in this file. */
 static bytes bound_of(scan *s, scan_source *x)
 {
     if (x->bounds[s->backward].p)
@@ -359,8 +359,8 @@ static bool can_wait(const scan *s, const scan_source *x)
     return !sstable_stats_touch_slice(st, bytes_from(s->rows.from, n + 1), end);
 }
 
-/* Enters the file now, or when the merge reaches its bound. The files that a seek must open wait
- * for each other, so that they can start together. */
+/* Enters the file now, or when the merge reaches its bound. With a reader, the files that a seek
+ * must open are deferred too, so that their first reads overlap. */
 static int enter_at(scan *s, scan_source *x, bytes bound, err_info *err)
 {
     x->key = BYTES_NULL;
@@ -431,8 +431,8 @@ static bool has_unread_prelude(const scan_source *x)
     return x->prelude && !x->left_out && !x->started;
 }
 
-/* Starts the files of the prelude from this one on. A partition deletion may cover the older files,
- * so a group has no more files with deletions than have been opened in vain. */
+/* Prefetches the prelude of this file and of older ones. A partition deletion would make the older
+ * files needless, so it prefetches no more files with deletions than the scan has opened so far. */
 static void co_fn start_prelude(scan *s, scan_source *first, deletion newest)
 {
     unsigned n = 0, with_deletions = 0;
@@ -475,7 +475,7 @@ static bool precedes_heap(const scan *s, const scan_source *x)
     return s->heap_size == 0 || scan_before(s, x, s->heap[0]);
 }
 
-/* Adds the waiting files that the slice touches. The other sources have reached it already. */
+/* Adds the waiting files that the slice touches. The other sources are already at the slice. */
 static int admit_files(scan *s, err_info *err)
 {
     s->sought = s->rows.from;
@@ -530,7 +530,7 @@ static int scan_advance(scan *s, scan_source *x, err_info *err)
     return r;
 }
 
-/* Goes on after x, the last of the current sources, has moved. Most of the heap are files that the
+/* Continues after x, the last current source, has moved. Most of the heap are files that the
  * merge has not reached, so a push and a pop would both pass all of its levels. */
 static int take_after(scan *s, scan_source *x, err_info *err)
 {

@@ -31,8 +31,8 @@ typedef struct scan_source {
     bool waits;        /* outside the heap, until a slice touches its clusterings */
     bool deferred;     /* in the heap, but not sought yet; `key` is a bound */
     bool started;      /* its first reads are under way, or not worth starting (scan_ahead.h) */
-    uint64_t expected; /* entries, if it is started before the merge reaches it; else 0 */
-    bytes bounds[2];   /* by the file's statistics, forward and backward; null: not made */
+    uint64_t expected; /* entries to prefetch if it is started ahead of the merge; else 0 */
+    bytes bounds[2];   /* its first possible key in each direction; null: not computed */
     bytes key;
     uint64_t key_head; /* tells most keys apart */
 } scan_source;
@@ -44,13 +44,14 @@ typedef struct scan_range_taker {
     void *arg;
 } scan_range_taker;
 
-/* How much more the scan's reader takes if the sources have it. UINT64_MAX: no limit. */
+/* How much more the read will take from the scan, at most. UINT64_MAX: no limit. */
 typedef struct scan_demand {
-    uint64_t rows; /* 0: unknown, because it skips entries */
+    uint64_t rows; /* 0: unknown, because the read skips entries */
     uint64_t bytes;
 } scan_demand;
-enum { SCAN_ROW_OVERHEAD_BYTES = 32 }; /* that a row counts besides its clustering and value */
+enum { SCAN_ROW_OVERHEAD_BYTES = 32 }; /* a row counts this besides its clustering and value */
 
+/* Lets the scan ask the read for its demand, to size the read-ahead. */
 typedef struct scan_reader {
     scan_demand (*demand)(const void *arg);
     const void *arg;
@@ -74,8 +75,8 @@ typedef struct scan {
     uint64_t entries, bytes; /* that it has taken from its sources */
     bytes key, value;
     bytes partition;          /* the prefix, after scan_seek_partition; else null */
-    key_range rows;           /* of the last scan_seek_rows; `from` is null before the first */
-    unsigned n_waiting;       /* sources */
+    key_range rows;           /* the slice of scan_seek_rows; `from` is null before that */
+    unsigned n_waiting;       /* sources whose `waits` is set */
     unsigned false_positives; /* files that lack the partition although their filter passed it */
     scan_range_taker ranges;  /* needed unless prelude_parts has SSTABLE_HAS_RANGES */
     scan_reader reader;       /* optional; set before the first seek */

@@ -18,14 +18,14 @@ static uint64_t entries_for(scan_demand d, const scan_source *x)
     return MIN(d.rows, d.bytes / entry_bytes(sstable_get_stats(x->table)));
 }
 
-/* ---- which files are sure ---- */
+/* ---- the files that the merge is sure to open ---- */
 
-static uint64_t reduce(uint64_t demand, uint64_t by)
+static uint64_t subtract_supply(uint64_t demand, uint64_t by)
 {
     return demand == UINT64_MAX ? demand : demand - MIN(demand, by);
 }
 
-/* The most that a source can give of one partition. Only a file's statistics bound it. */
+/* The most that a source can supply of one partition. Only a file with statistics has a bound. */
 static scan_demand supply_of(const scan_source *x)
 {
     const sstable_stats *st = x->table ? sstable_get_stats(x->table) : NULL;
@@ -49,24 +49,25 @@ bool scan_forecast_reaches(scan_forecast *f, const scan *s, scan_source *x)
     f->n_first += is_first;
     x->expected = is_first || !x->table ? 0 : MAX(entries_for(f->left, x), 1);
     scan_demand most = supply_of(x);
-    f->left = (scan_demand){reduce(f->left.rows, most.rows), reduce(f->left.bytes, most.bytes)};
+    f->left = (scan_demand){subtract_supply(f->left.rows, most.rows),
+                            subtract_supply(f->left.bytes, most.bytes)};
     return true;
 }
 
-/* ---- what a file is told ---- */
+/* ---- the read-ahead of a file ---- */
 
 static bool is_in_prelude(const scan *s)
 {
     return s->partition.p && !s->rows.from.p;
 }
 
-/* The expected entries are read ahead by their average size, which would include large values. */
+/* Whether the read may skip large values. A read-ahead by average entry size would fetch them. */
 static bool skips_values(const scan *s, const scan_source *x)
 {
     return s->values && sstable_format(x->table) == SSTABLE_FORMAT_4;
 }
 
-/* The files that the merge has opened together share the demand. */
+/* Returns how far a file should read ahead. Files that were opened together share the demand. */
 static sstable_slice slice_of(const scan *s, const scan_source *x)
 {
     if (is_in_prelude(s))
@@ -97,8 +98,8 @@ static bool needs_two_blocks(const scan *s, const scan_source *x)
            sstable_get_stats(x->table)->parts & SSTABLE_HAS_RANGES;
 }
 
-/* A filter that is not in memory belongs to the section at the partition's beginning. The first key
- * has another page only if the file has the partition. */
+/* Prefetches the index pages of the first key and of the partition's start. The latter has the
+ * filter, unless that is in memory and can rule the file out at once. */
 static void co_fn start_pages(const scan *s, const scan_source *x)
 {
     if (s->partition.p && sstable_filter_memory_bytes(x->table) &&

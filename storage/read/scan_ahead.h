@@ -1,4 +1,4 @@
-/* scan_ahead.h: tells the files of a scan what it will read, so that their waits overlap.
+/* scan_ahead.h: prefetches what a scan will read from its files, so that the disk reads overlap.
  *
  * An early read saves time, but a needless one costs the disk as much as any. So a file is started
  * only if the merge is sure to open it: the sources before it cannot fill the reader's demand, even
@@ -11,9 +11,9 @@
 #pragma once
 #include "storage/read/scan.h"
 
-/* Finds the sure files among the sources of the heap. */
+/* Finds the sources of the heap that the merge is sure to open. */
 typedef struct scan_forecast {
-    scan_demand left; /* at least, after the sources so far */
+    scan_demand left; /* the least demand that the sources so far leave unmet */
     bytes first_key;  /* of the file that the merge opens now */
     unsigned n_first; /* sources that wait for this key */
 } scan_forecast;
