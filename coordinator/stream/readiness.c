@@ -119,7 +119,7 @@ static const char *find_lacking(altered_check *c, bytes token)
     bool has_sources = true;
     if (!all_compare && n_new == n_old)
         return NULL;
-    n_old = stream_omit_abandoned(c->ring, c->to, old, n_old);
+    n_old = stream_omit_dead_dropped_dcs(c->ring, c->to, old, n_old);
     for (unsigned i = 0; i < n_new; i++) {
         if (c->cannot_receive[new[i]])
             continue;

@@ -255,7 +255,8 @@ static bool is_dead_dropped_dc(const ring *r, const replication *to, const char 
     return true;
 }
 
-unsigned stream_omit_abandoned(const ring *r, const replication *to, uint16_t *old, unsigned n)
+unsigned stream_omit_dead_dropped_dcs(const ring *r, const replication *to, uint16_t *old,
+                                      unsigned n)
 {
     unsigned kept = 0;
     for (unsigned i = 0; i < n; i++) {
@@ -292,7 +293,7 @@ static void assign_altered(planner *x, const replicas *current, const replicas *
     if (!has(future, self) || !current->n || !(gains || compares))
         return;
     replicas sources = *current;
-    sources.n = stream_omit_abandoned(r, x->q->altered, sources.list, sources.n);
+    sources.n = stream_omit_dead_dropped_dcs(r, x->q->altered, sources.list, sources.n);
     x->missing[self] = false;
     bool enough = stream_has_altered_sources(r, sources.list, sources.n, self, x->missing);
     x->missing[self] = true;

@@ -69,7 +69,8 @@ bool stream_compares_all(const replication *from, const uint16_t *old, unsigned 
 /* In a change of replication: removes from a range's old replicas those whose whole data center is
  * down and has no replicas in `to`, so that the change does not wait for them. If they are the only
  * replicas, they stay. Returns the new length. */
-unsigned stream_omit_abandoned(const ring *r, const replication *to, uint16_t *old, unsigned n);
+unsigned stream_omit_dead_dropped_dcs(const ring *r, const replication *to, uint16_t *old,
+                                      unsigned n);
 /* In a change of replication: whether the old replicas of a range that are not missing have every
  * write that was acknowledged by a quorum, of all of them or of those in the receiver's data
  * center. */

@@ -136,7 +136,7 @@ static void check_sources(void *arg, const moving_range *x)
         return;
     memcpy(old, x->old_replicas, n_old * sizeof *old);
     if (x->old != x->new)
-        n_old = stream_omit_abandoned(x->before, x->new, old, n_old);
+        n_old = stream_omit_dead_dropped_dcs(x->before, x->new, old, n_old);
     for (unsigned i = 0; i < n_old; i++) {
         if (acks_is_declared_dead(s->m, s->change, &x->before->endpoints[old[i]].host_id))
             n_dead += s->change->step == STEP_STREAMING;
