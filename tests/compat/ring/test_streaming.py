@@ -210,7 +210,7 @@ def test_a_truncation_discards_what_is_being_streamed(ring):
         assert [row.k for row in c.connect().execute('SELECT k FROM s.tiered')] == [-1]
 
 
-def test_a_corrupt_block_stops_the_stream_until_it_is_scrubbed(ring):
+def join_past_a_corrupt_block(ring):
     old, new, _ = ring.nodes
     with ring.cluster(old) as c:
         create(c.connect(), 2, 'tiered')
@@ -229,6 +229,21 @@ def test_a_corrupt_block_stops_the_stream_until_it_is_scrubbed(ring):
     with ring.cluster(new) as c:
         rows = dict(c.connect().execute('SELECT k, v FROM s.tiered'))
     assert len(rows) > 0.95 * ROWS and all(v == value(k) for k, v in rows.items())
+
+
+def test_a_corrupt_block_stops_the_stream_until_it_is_scrubbed(ring):
+    join_past_a_corrupt_block(ring)
+
+
+@with_release(PREVIOUS)
+def test_a_corrupt_block_of_the_previous_release_stops_the_stream(earlier):
+    ring = Ring()
+    ring.nodes[0].path = earlier
+    try:
+        ring.nodes[0].start()
+        join_past_a_corrupt_block(ring)
+    finally:
+        ring.remove()
 
 
 @with_release(PREVIOUS)
