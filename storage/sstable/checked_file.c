@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "storage/sstable/paged_dictionary.h"
 #include "storage/sstable/sstable_filter.h"
 #include "storage/sstable/sstable_internal.h"
 
@@ -73,9 +74,9 @@ static int open_content(checked_file *c, sstable_content *x, err_info *err)
 {
     file_footer f;
     int r = footer_read(read_source, c, c->size, &f, err);
-    if (r == 0 && f.format == FORMAT_CHUNKS)
+    if (r == 0 && f.format == SSTABLE_FORMAT_1)
         r = chunk_file_open(read_source, c, c->size, &x->chunks, err);
-    else if (r == 0 && f.format >= FORMAT_PAGED)
+    else if (r == 0 && f.format >= SSTABLE_FORMAT_2)
         r = paged_index_open(&(page_source){read_source, c}, &f, &x->paged, err);
     if (r < 0)
         return r;

@@ -63,7 +63,7 @@ int chunk_file_open(chunk_source read, void *arg, uint64_t size, chunk_file **re
     bytes index = BYTES_NULL;
     *ret = NULL;
     int r = footer_read(read, arg, size, &f, err);
-    if (r < 0 || f.format != FORMAT_CHUNKS)
+    if (r < 0 || f.format != SSTABLE_FORMAT_1)
         return r;
     r = footer_read_index(read, arg, &f, &index, err);
     if (r == 0) {

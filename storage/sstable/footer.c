@@ -37,12 +37,12 @@ static int decode_footer(const uint8_t *p, uint64_t at, file_footer *f, err_info
     f->format = rd_u8(&r);
     f->kind = rd_u8(&r);
     rd_be16(&r);
-    if (rd_be32(&r) != hash_crc32(0, bytes_of(p, CHECKED_BYTES)) || f->format == FORMAT_PLAIN)
+    if (rd_be32(&r) != hash_crc32(0, bytes_of(p, CHECKED_BYTES)) || !f->format)
         return err_set(err, ERR_CORRUPT, "the footer at offset %" PRIu64 " has a wrong checksum",
                        at);
-    if (f->format > FORMAT_NEWEST)
+    if (f->format > SSTABLE_FORMAT_NEWEST)
         return err_set(err, ERR_CORRUPT, "it has format %u; this version supports up to %d",
-                       f->format, FORMAT_NEWEST);
+                       f->format, SSTABLE_FORMAT_NEWEST);
     if (f->kind > COMPRESSION_ZSTD || f->index_at > at)
         return err_set(err, ERR_CORRUPT, "the footer at offset %" PRIu64 " is malformed", at);
     return 0;
@@ -51,7 +51,7 @@ static int decode_footer(const uint8_t *p, uint64_t at, file_footer *f, err_info
 int footer_read(chunk_source read, void *arg, uint64_t size, file_footer *ret, err_info *err)
 {
     uint8_t end[FOOTER_BYTES];
-    *ret = (file_footer){.format = FORMAT_PLAIN};
+    *ret = (file_footer){0};
     if (size < FOOTER_BYTES)
         return 0;
     int r = read(arg, size - FOOTER_BYTES, end, FOOTER_BYTES, err);

@@ -15,9 +15,9 @@ typedef struct byte_source {
     void *arg;
 } byte_source;
 
-/* Format 1 is a LevelDB table: a plain one, which has no such footer, or one in chunks. */
-enum { FORMAT_PLAIN = 0, FORMAT_CHUNKS = 1, FORMAT_PAGED = 2, FORMAT_DENSE = 3 };
-enum { FORMAT_VALUE_BLOCKS = 4, FORMAT_NEWEST = FORMAT_VALUE_BLOCKS };
+/* sstable.h describes the formats. Those from 2 on are called paged, after their index. */
+enum { SSTABLE_FORMAT_1 = 1, SSTABLE_FORMAT_2, SSTABLE_FORMAT_3, SSTABLE_FORMAT_4 };
+enum { SSTABLE_FORMAT_NEWEST = SSTABLE_FORMAT_4 };
 enum { FOOTER_BYTES = 40 };
 
 typedef struct file_footer {
@@ -30,7 +30,8 @@ typedef struct file_footer {
 
 /* Appends the index and the footer, whose index_bytes and index_check follow from the index. */
 void footer_write(const file_footer *f, bytes index, buf *out);
-/* `size` is the size of the file. */
+/* `size` is the size of the file. ret->format is 0 if the file has no footer: format 1 has one only
+ * if its LevelDB table is stored in chunks (chunk_file.h). */
 int co_fn footer_read(chunk_source read, void *arg, uint64_t size, file_footer *ret, err_info *err);
 /* Reads and checks the index. The caller frees ret->p. */
 int co_fn footer_read_index(chunk_source read, void *arg, const file_footer *f, bytes *ret,

@@ -11,14 +11,14 @@ enum {
     SECTION_BLOCKS_MIN = 32,
     SECTION_BYTES_MAX = 64 << 20,
     COPIED_PAGE_BYTES_MAX = 1 << 30,
-    HELD_BYTES_MAX = 4 << 20,
+    HELD_BYTES_MAX = 4 << 20, /* for every caller; a node asks for less if its memory is small */
     FILTERS_BYTES_MAX = 1 << 20,
     BLOCKS_PER_PAUSE = 4,
 };
 
 static bool has_format_2(const paged_builder *b)
 {
-    return b->layout.format == FORMAT_PAGED;
+    return b->layout.format == SSTABLE_FORMAT_2;
 }
 
 /* Ends a part of the file that begins at `from` in the output. */
@@ -57,7 +57,8 @@ static bool is_section_full(const paged_builder *b)
     return bytes >= b->layout.page_bytes || b->offset - b->section.offset >= SECTION_BYTES_MAX;
 }
 
-/* Returns the size of the section's filter. Format 2 has it in the page. */
+/* Builds the section's filter, and returns its size. Format 2 writes it at the start of the page,
+ * and later formats keep it for write_filters. */
 static size_t put_filter(paged_builder *b)
 {
     buf *filter = &b->section.filter;
@@ -161,7 +162,7 @@ static void drop_held(paged_builder *b)
     b->is_holding = false;
 }
 
-void paged_builder_release(paged_builder *b)
+void paged_builder_write_held(paged_builder *b)
 {
     if (!b->is_holding)
         return;
@@ -192,7 +193,7 @@ static void end_block(paged_builder *b)
         return;
     const bytes content = block_builder_finish(&b->block);
     if (b->held_bytes + content.n > b->layout.held_bytes)
-        paged_builder_release(b);
+        paged_builder_write_held(b);
     if (b->is_holding)
         hold_block(b, content);
     else
@@ -327,7 +328,7 @@ void paged_builder_finish(paged_builder *b, bytes statistics, bytes columns)
 {
     buf summary = {0};
     end_block(b);
-    paged_builder_release(b);
+    paged_builder_write_held(b);
     end_section(b);
     write_filters(b);
     put_dictionary(b);
@@ -336,9 +337,9 @@ void paged_builder_finish(paged_builder *b, bytes statistics, bytes columns)
     buf_bytes(&summary, buf_view(&b->summary));
     buf_vbytes(&summary, columns);
     buf_vbytes(&summary, statistics);
-    file_footer f = {.format = has_format_2(b)       ? FORMAT_PAGED
-                               : b->has_value_blocks ? FORMAT_VALUE_BLOCKS
-                                                     : FORMAT_DENSE,
+    file_footer f = {.format = has_format_2(b)       ? SSTABLE_FORMAT_2
+                               : b->has_value_blocks ? SSTABLE_FORMAT_4
+                                                     : SSTABLE_FORMAT_3,
                      .kind = (uint8_t)b->encoder.compressor.params.kind,
                      .n = b->sections,
                      .size = b->content_bytes,

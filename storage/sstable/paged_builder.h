@@ -16,46 +16,46 @@ typedef struct table_layout {
     compression_params compression;
     size_t block_bytes, page_bytes; /* a block or page ends when it reaches this size */
     unsigned filter_bits;           /* for each key of the filter; 0: no filter */
-    unsigned format;                /* FORMAT_PAGED; or else 3, and 4 if there are value blocks */
+    unsigned format;                /* 2; any other gives 3, or 4 if there are value blocks */
     /* A block also ends at this number of entries plus partitions; 0: it does not. */
     unsigned block_items;
     pause_hook pause;
-    size_t held_bytes; /* limits the blocks by which the encoding is chosen; 0: 4 MiB */
+    size_t held_bytes; /* limits the blocks held to choose the encoding; 0: 4 MiB */
     block_density density;
 } table_layout;
 
 /* A block before it is stored. */
 typedef struct block_draft {
-    buf content; /* only while it is held */
+    buf content; /* empty unless the block is held */
     buf separator;
     vec(uint32_t) hashes;   /* for the filter */
     uint64_t content_bytes; /* of its keys and values */
-    bool is_value;
-    bool precedes_value; /* so it must not end its section */
+    bool is_value;          /* it is a value block */
+    bool precedes_value;    /* a value block follows, which must be in the same section */
 } block_draft;
 
 typedef struct paged_builder {
     table_layout layout;
     block_encoder encoder;
-    buf *out;        /* the file is appended to it; the caller takes from it in pauses too */
+    buf *out;        /* receives the file; the caller may also drain it in layout.pause */
     uint64_t offset; /* where `out` ends in the file */
     bool has_blocks, has_value_blocks;
     buf last; /* the previous key, or the separator of a copied block */
     block_builder block;
     block_draft draft;
-    unsigned items; /* in the block */
-    bool is_holding;
+    unsigned items;  /* in the block */
+    bool is_holding; /* the encoding is not chosen yet, so finished blocks wait in `held` */
     vec(block_draft) held;
     size_t held_bytes;
     struct {
         uint64_t offset, content_bytes;
         vec(uint32_t) hashes;
         buf records, separators;
-        bool follows_filters;
-        bool is_copy; /* its blocks and `filter` come from another file */
+        bool follows_filters; /* the filters of earlier sections lie just before it */
+        bool is_copy;         /* its blocks and `filter` come from another file */
         buf filter;
     } section;
-    buf filters; /* of format 3 that are not written yet, each as vbytes */
+    buf filters; /* from format 3 on: those not written yet, each as vbytes */
     buf summary; /* of the finished sections */
     uint32_t sections;
     uint64_t content_bytes;
@@ -71,11 +71,11 @@ void paged_builder_add_split(paged_builder *b, bytes key, size_t partition_size,
                              const split_row *r);
 /* Before adding a partition deletion or a static row: puts its key into the filter too. */
 void paged_builder_note_prelude(paged_builder *b, bytes key);
-/* Chooses the encoding by the blocks that are held, and writes them. */
-void paged_builder_release(paged_builder *b);
+/* Chooses the encoding from the held blocks and writes them, unless that is done already. */
+void paged_builder_write_held(paged_builder *b);
 
-/* Before the first entry: takes the encoding of another file of this format (block_encoder_adopt).
- */
+/* Before the first entry: takes the encoding of another file of this format. Returns false if the
+ * encoding is malformed (block_encoder_adopt). */
 bool paged_builder_adopt(paged_builder *b, compression_kind kind, bytes dictionary);
 /* Ends the current section, and begins one of blocks from that file. The filter must be theirs. */
 void paged_builder_begin_copy(paged_builder *b, bytes filter);

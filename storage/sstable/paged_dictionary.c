@@ -1,8 +1,10 @@
-/* paged_dictionary.c: decodes the blocks of an SSTable, with its dictionary. See paged_index.h.
+/* paged_dictionary.c: see paged_dictionary.h.
  *
  * A prepared dictionary is kept in the page cache. An index without a cache keeps its dictionary
  * once it has read it.
  */
+#include "storage/sstable/paged_dictionary.h"
+
 #include <inttypes.h>
 
 #include "storage/sstable/block/block_codec.h"
@@ -16,7 +18,7 @@ static int co_fn read_copy(const paged_index *x, unsigned i, page **ret, err_inf
     return paged_read_part(x, &part, false, ret, err);
 }
 
-/* Reads the first copy that can be read. */
+/* Reads the packed dictionary from the first of its copies that is not corrupt. */
 static int co_fn read_packed(const paged_index *x, page **ret, err_info *err)
 {
     int r = ERR_CORRUPT;
@@ -47,7 +49,7 @@ int paged_copy_dictionary(const paged_index *x, buf *out, err_info *err)
     return r;
 }
 
-/* Returns NULL if the dictionary is malformed. */
+/* Unpacks the dictionary into the form that the decompressor needs. NULL: it is malformed. */
 static page *prepare(const paged_index *x, const page *packed)
 {
     const compression_kind kind = x->facts.compression;
@@ -98,8 +100,9 @@ int paged_decode_block(const paged_index *x, const block_place *at, bytes stored
     if (r < 0)
         return r;
     const decompressor d = {x->facts.compression, p ? (prepared_dictionary *)p->bytes : NULL};
-    const bool good = x->facts.format == FORMAT_PAGED ? decompress(&d, stored, to, at->length)
-                                                      : block_decode(&d, stored, to, at->length);
+    const bool good = x->facts.format == SSTABLE_FORMAT_2
+                          ? decompress(&d, stored, to, at->length)
+                          : block_decode(&d, stored, to, at->length);
     page_release(p);
     return good ? 0
                 : err_set(err, ERR_CORRUPT, "the table's block at offset %" PRIu64 " is malformed",

@@ -6,12 +6,12 @@
 
 file_part paged_filter_part(const paged_index *x, const section *s)
 {
-    if (x->facts.format == FORMAT_PAGED)
+    if (x->facts.format == SSTABLE_FORMAT_2)
         return (file_part){"index page", s->filter_offset, s->page_bytes, 0, s->filter.n};
     return (file_part){"bloom filter", s->filter_offset, s->filter.n + CHUNK_CHECK, 0, s->filter.n};
 }
 
-/* The section must have a filter. */
+/* Reads the filter of a section, which must have one. */
 static int co_fn read_filter(const paged_index *x, const section *s, bool cached, page **ret,
                              err_info *err)
 {
@@ -24,7 +24,8 @@ int paged_check_filters(const paged_index *x, err_info *err)
     int r = 0;
     for (const section *s = x->sections; r == 0 && s < x->sections + x->heads.n; s++) {
         page *p = NULL;
-        r = s->filter.n && x->facts.format != FORMAT_PAGED ? read_filter(x, s, false, &p, err) : 0;
+        r = s->filter.n && x->facts.format != SSTABLE_FORMAT_2 ? read_filter(x, s, false, &p, err)
+                                                               : 0;
         page_release(p);
     }
     return r;
@@ -51,7 +52,7 @@ void paged_copy_filter(const paged_index *x, uint32_t block, buf *out)
 
 /* ---- loading ---- */
 
-/* An error is left to the read that needs the page. */
+/* Reads a section's page into the cache. The read that needs the page reports any error. */
 static void co_fn cache_page(const paged_index *x, const section *s)
 {
     page_hold h = {.is_scan = true};
@@ -60,7 +61,7 @@ static void co_fn cache_page(const paged_index *x, const section *s)
     page_release(h.page);
 }
 
-/* A damaged filter is skipped. Returns false if the disk fails, which ends the load. */
+/* Makes a section's filter resident, unless it is damaged. Returns false if the disk fails. */
 static bool co_fn load_section(paged_index *x, const section *s)
 {
     page *p = NULL;
@@ -97,7 +98,7 @@ bool paged_has_resident_filter(const paged_index *x)
 
 /* ---- probing ---- */
 
-/* For a filter that is not resident. */
+/* Probes a filter that is not resident, through the page cache. */
 static bool co_fn probe_stored(const paged_index *x, section *s, uint32_t hash, bool is_scan)
 {
     page *p = hold_filter(x, s, is_scan);
@@ -136,7 +137,7 @@ bool paged_may_contain_for_scan(const paged_index *x, bytes partition_prefix)
 
 bool paged_may_have_prelude(const paged_index *x, bytes key)
 {
-    if (x->facts.filter_bytes == 0 || x->facts.format == FORMAT_PAGED)
+    if (x->facts.filter_bytes == 0 || x->facts.format == SSTABLE_FORMAT_2)
         return true;
     section *s = &x->sections[paged_find_section(x, key)];
     const uint32_t hash = bloom_hash(key);

@@ -1,7 +1,7 @@
 /* paged_format.h: SSTable formats 2 to 4, which paged_builder.h writes (docs/internals/formats.md,
  * "SSTable").
  *
- *   file      sections | the last filters | dictionary | summary | footer
+ *   file      sections | remaining filters | dictionary | summary | footer
  *   section   filters of earlier sections, now and then | blocks of entries | dictionary, in the
  *             first section | their page
  *   page      a record for each block | separators
@@ -29,8 +29,9 @@ enum { ENTRY_BYTES_MAX = 1 << 30, BLOCK_BYTES_MAX = ENTRY_BYTES_MAX + (65 << 20)
  * between the copies. */
 enum { DICTIONARY_COPIES = 2 };
 
-/* The key of a partition deletion or a static row is in the filter with two hashes, which squares
- * the chance of a false positive. A read may ask the filters of hundreds of time windows for it. */
+/* The key of a prelude (a partition deletion or a static row) is in the filter with two hashes,
+ * which squares the probability of a false positive. That matters because one read may probe the
+ * filters of hundreds of time windows for it. */
 static inline uint32_t prelude_second_hash(uint32_t hash)
 {
     return (hash ^ hash >> 15) * 0x9e3779b1;

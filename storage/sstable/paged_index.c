@@ -43,7 +43,7 @@ static uint32_t take_u32(reader *r)
     return (uint32_t)v;
 }
 
-/* Where the reading of a summary stands. */
+/* The position while a summary is parsed. */
 typedef struct summary_walk {
     reader in;
     uint64_t offset;   /* in the file */
@@ -79,7 +79,7 @@ static void take_section(paged_index *x, uint32_t i, summary_walk *w)
 {
     section *s = &x->sections[i];
     reader *r = &w->in;
-    const bool has_filter_in_page = x->facts.format == FORMAT_PAGED;
+    const bool has_filter_in_page = x->facts.format == SSTABLE_FORMAT_2;
     if (!has_filter_in_page && rd_u8(r))
         place_filters(x, w, i);
     uint64_t blocks = take_u32(r), content_bytes = rd_vint(r);
@@ -112,14 +112,14 @@ static bool take_summary(paged_index *x, const file_footer *f)
     uint64_t *heads = xmalloc(((size_t)f->n + 1) * sizeof *heads);
     x->facts.format = f->format;
     x->sections = xzalloc(((size_t)f->n + 1) * sizeof *x->sections);
-    x->facts.dictionary_bytes = f->format == FORMAT_PAGED ? 0 : take_u32(r);
+    x->facts.dictionary_bytes = f->format == SSTABLE_FORMAT_2 ? 0 : take_u32(r);
     x->dictionary = x->facts.dictionary_bytes ? xzalloc(sizeof *x->dictionary) : NULL;
     for (uint32_t i = 0; i < f->n && !r->bad; i++) {
         take_section(x, i, &w);
         heads[i] = r->bad ? 0 : key_head(section_separator(x, i), 0);
         r->bad |= i > 0 && heads[i] < heads[i - 1];
     }
-    if (f->format != FORMAT_PAGED)
+    if (f->format != SSTABLE_FORMAT_2)
         place_filters(x, &w, f->n);
     place_dictionary(x, &w, 1);
     x->facts.columns = rd_vbytes(r);
@@ -231,7 +231,7 @@ static bool record_is_value(const uint8_t *records, uint32_t i)
     return record_field(records, i, RECORD_LENGTH) & RECORD_IS_VALUE;
 }
 
-/* From a value block back to that of its row. A page does not begin with a value block. */
+/* Returns record i, or that of its row's block if it is a value block. No page begins with one. */
 static uint32_t record_of_row(const uint8_t *records, uint32_t i)
 {
     while (record_is_value(records, i))
@@ -250,7 +250,7 @@ static bool is_well_formed(const paged_index *x, const section *s, const page *p
         uint64_t stored = block_end - blocks - CHUNK_CHECK;
         if (separator_end < separators || stored > length || length > BLOCK_BYTES_MAX)
             return false;
-        if (record_is_value(p->bytes, i) && (i == 0 || x->facts.format < FORMAT_VALUE_BLOCKS))
+        if (record_is_value(p->bytes, i) && (i == 0 || x->facts.format < SSTABLE_FORMAT_4))
             return false;
         separators = separator_end;
         blocks = block_end;
@@ -284,7 +284,7 @@ int paged_read_part(const paged_index *x, const file_part *part, bool cached, pa
 static int co_fn fetch_page(const paged_index *x, page_hold *h, err_info *err)
 {
     section *s = &x->sections[h->section];
-    const size_t from = x->facts.format == FORMAT_PAGED ? s->filter.n : 0;
+    const size_t from = x->facts.format == SSTABLE_FORMAT_2 ? s->filter.n : 0;
     const file_part part = {"index page", page_offset(x, s), s->page_bytes, from,
                             s->page_bytes - from - CHUNK_CHECK};
     page *p;

@@ -23,7 +23,7 @@ typedef struct page_source {
 typedef struct page_hold {
     page *page;
     uint32_t section;
-    bool is_scan; /* the pages and blocks that it reads displace none that other reads use */
+    bool is_scan; /* its reads evict no cached page or block that other reads use */
 } page_hold;
 
 typedef struct block_place {
@@ -31,8 +31,8 @@ typedef struct block_place {
     uint64_t offset;
     size_t stored_bytes; /* with the checksum */
     size_t length;       /* before compression */
-    bool is_scan;        /* of the hold that found it */
-    bool is_value;       /* value_blocks.h */
+    bool is_scan;        /* copied from the page_hold that found it */
+    bool is_value;       /* it is a value block (value_blocks.h) */
 } block_place;
 
 /* What a copy of a block needs. The bytes are valid while its page is held. */
@@ -70,22 +70,11 @@ bool co_fn paged_may_contain_for_scan(const paged_index *x, bytes partition_pref
 /* `key` is that of a partition deletion or a static row. */
 bool co_fn paged_may_have_prelude(const paged_index *x, bytes key);
 void paged_prefetch(const paged_index *x, bytes partition_prefix);
-/* Reads the parts whose damage fails no read: the filters of format 3, and both copies of the
- * dictionary. */
-int co_fn paged_check_redundant_parts(const paged_index *x, err_info *err);
 /* Appends the filter of a block's section, or nothing if it cannot be read. */
 void co_fn paged_copy_filter(const paged_index *x, uint32_t block, buf *out);
 
-/* Decodes a block that is stored in shorter form. Both need the padding of block_codec.h. */
-int co_fn paged_decode_block(const paged_index *x, const block_place *at, bytes stored, uint8_t *to,
-                             err_info *err);
-/* Appends the packed dictionary, if the file has one. */
-int co_fn paged_copy_dictionary(const paged_index *x, buf *out, err_info *err);
-/* Whether the last attempt to read it failed so. Then hardly any block can be decoded. */
-bool paged_has_corrupt_dictionary(const paged_index *x);
-
-/* These two also set *ret_block on an error, to the first block of the page that failed. They find
- * no value block. */
+/* The next two never return a value block. On an error they set *ret_block to the first block of
+ * the page that failed. */
 /* Finds the last block whose separator is not greater than the key. If the file has no blocks, the
  * result is 0, the number of blocks. */
 int co_fn paged_find_block(const paged_index *x, page_hold *h, bytes key, uint32_t *ret_block,
@@ -105,10 +94,10 @@ int co_fn paged_describe(const paged_index *x, page_hold *h, uint32_t block, blo
 typedef struct section_place {
     uint32_t number;
     uint64_t offset, page_offset, end;
-    bool page_is_cached;                /* at the time of the call */
-    uint64_t filter_offset, filter_end; /* equal if a probe would read nothing */
+    bool page_is_cached;                /* when this was returned */
+    uint64_t filter_offset, filter_end; /* equal if probing the filter needs no read */
 } section_place;
-/* These read nothing. The file must have blocks. */
+/* These three use only the summary. The file must have blocks. */
 section_place paged_section_of_key(const paged_index *x, bytes key);
 section_place paged_section_of_block(const paged_index *x, uint32_t block);
 section_place paged_section_at(const paged_index *x, uint64_t offset); /* or the last one */

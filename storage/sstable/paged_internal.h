@@ -45,5 +45,5 @@ int co_fn paged_read_part(const paged_index *x, const file_part *part, bool cach
 uint32_t paged_find_section(const paged_index *x, bytes key);
 uint32_t paged_section_number(const paged_index *x, uint32_t block);
 file_part paged_filter_part(const paged_index *x, const section *s);
-/* Reads the filters that are no part of a page. */
+/* Checks the filters that are stored outside the pages, as they are from format 3 on. */
 int co_fn paged_check_filters(const paged_index *x, err_info *err);

@@ -1,9 +1,10 @@
 /* sstable.h: one immutable file of sorted entries (docs/internals/formats.md, "SSTable").
  *
- * From format 2 on, a small summary stays in memory, and the bloom filter if it fits
- * (sstable_filter.h); the block index is paged. Format 3 has denser blocks (block_codec.h). Format
- * 4 adds blocks for large values (value_blocks.h), and only a file that has some gets it. Format 1
- * is no longer written. It is a LevelDB table whose filter and index are read whole.
+ * Formats 2 to 4 are the paged formats: their block index is read in pages. A small summary stays
+ * in memory, and so does the bloom filter if it fits (sstable_filter.h). Format 3 has denser blocks
+ * (block_codec.h). Format 4 adds blocks for large values (value_blocks.h), and is used only for a
+ * file that has such values. Format 1 is no longer written. It is a LevelDB table whose filter and
+ * index are read whole.
  *
  * Owner:   refcounted; one marked obsolete (it is unnamed) is unlinked with the last reference.
  * Thread:  any; an iterator belongs to one thread, and the table outlives it.
@@ -16,11 +17,9 @@
 #include "model/schema/options/table_params.h"
 #include "runtime/env.h"
 #include "storage/sstable/block/block_density.h"
+#include "storage/sstable/footer.h"
 #include "storage/sstable/page_cache.h"
 #include "storage/sstable/sstable_stats.h"
-
-enum { SSTABLE_FORMAT_1 = 1, SSTABLE_FORMAT_2, SSTABLE_FORMAT_3, SSTABLE_FORMAT_4 };
-enum { SSTABLE_FORMAT_NEWEST = SSTABLE_FORMAT_4 };
 
 /* ---- writing: on a plain stack of any thread ---- */
 typedef struct sstable_writer sstable_writer;
@@ -28,13 +27,13 @@ typedef struct sstable_write_options {
     double bloom_fp_chance; /* 1 = no filter */
     compression_params compression;
     partition_watch watch;
-    const char *name;  /* that the watcher is told; outlives the writer */
+    const char *name;  /* of the file, for `watch`; must outlive the writer */
     bytes columns;     /* model/schema/column_types.h; copied. Empty: unknown */
-    uint8_t format;    /* the newest that it may get, from 2 on; 0: the newest */
+    uint8_t format;    /* the highest format to write, at least 2; 0: no limit */
     bool is_derived;   /* its values are not rows, so its statistics only count its entries */
-    size_t held_bytes; /* the most memory for choosing the compression; 0: the default */
+    size_t held_bytes; /* limits the blocks held to choose the compression; 0: 4 MiB */
     block_density density;
-    size_t large_value_bytes; /* the least that gets a block; 0: LARGE_VALUE_BYTES */
+    size_t large_value_bytes; /* a value of this size gets its own block; 0: LARGE_VALUE_BYTES */
 } sstable_write_options;
 /* Makes the file; it must not exist. */
 int sstable_writer_open(env *e, const char *path, const sstable_write_options *o,
@@ -59,7 +58,8 @@ int sstable_writer_inherit(sstable_writer *w, const sstable_stats *source, err_i
 /* What the file would have if it ended now, without its last index page, filters and statistics.
  * The first blocks count with their full length until their encoding is chosen. */
 uint64_t sstable_writer_size(const sstable_writer *w);
-/* Whether the encoded blocks have this size. It chooses their encoding early if it must. */
+/* Whether the file has reached this size after compression. To find out, the writer may choose the
+ * encoding of its blocks early. */
 bool sstable_writer_has_reached(sstable_writer *w, uint64_t size);
 /* From now on: do workers wait for this file? Then it gets more of a busy core (env_give_way). */
 void sstable_writer_hurry(sstable_writer *w, bool hurried);
@@ -128,7 +128,7 @@ void sstable_set_suspect(sstable *t, bool suspect);
 bool sstable_is_suspect(const sstable *t);
 /* A read of it failed as no corrupt block fails: the disk did. */
 bool sstable_is_unreadable(const sstable *t);
-/* Ends that state, after the whole file has been read. */
+/* Clears sstable_is_unreadable, after the whole file has been read without an error. */
 void sstable_set_readable(sstable *t);
 /* What was found corrupt so far; into the arena, or (ret NULL) only how many. */
 typedef struct sstable_damage {
@@ -143,7 +143,8 @@ const sstable_stats *sstable_get_stats(const sstable *t);
  * worker 0 does later; `from` is emptied. NULL: they are not set. */
 void sstable_set_top(sstable *t, top_partitions *from);
 const top_partitions *sstable_get_top(const sstable *t);
-/* How the blocks are stored. The statistics have the compressor that the table asked for. */
+/* How the blocks are stored. The compressor may differ from the table's option, which the
+ * statistics record. */
 typedef struct sstable_encoding {
     unsigned format;
     compression_kind compression;
@@ -193,16 +194,16 @@ typedef struct garbage_notes {
 garbage_notes *sstable_garbage(sstable *t);
 uint64_t sstable_bloom_bytes(const sstable *t); /* in the file */
 uint64_t sstable_index_bytes(const sstable *t); /* in memory, without pages; 0: it rests. About */
-/* Frees the index until the file is read, unless sstable_load_filter has made its filter resident.
- * The file must not be in use yet. */
+/* Frees the index, unless sstable_load_filter has made the filter resident. The file then "rests"
+ * until a read loads the index again. It must not be in use yet. */
 void sstable_rest(sstable *t);
 /* An estimate of the reads that had to look into it, since it was opened. */
 void sstable_count_reads(sstable *t, unsigned n);
 uint64_t sstable_reads(const sstable *t);
 /* File size over the size of keys and values before compression; -1: it is not compressed. */
 double sstable_compression_ratio(const sstable *t);
-/* May the partition (its prefix of storage keys) be in there? True when its filter cannot be read.
- */
+/* Whether the file may have the partition with this prefix of storage keys. Also true if the filter
+ * cannot be read. */
 bool co_fn sstable_may_contain(sstable *t, bytes partition_prefix);
 /* Who will ask that, and then seek, of several files waits for the memory of all at one time. */
 void sstable_prefetch(const sstable *t, bytes partition_prefix);
@@ -211,8 +212,8 @@ void sstable_prefetch(const sstable *t, bytes partition_prefix);
  * past the end like any other. */
 typedef struct sstable_slice {
     bytes end; /* the key at which it stops, the lower one if it goes backward; null: none */
-    /* How many entries it probably reads before that; UINT64_MAX: all, 0: unknown. If files share a
-     * limit, give each its share. Too many waste up to 768 KiB of the device's reads. */
+    /* How many entries it probably reads before that; UINT64_MAX: all, 0: unknown. Divide a limit
+     * among the files that share it: too high a number wastes up to 768 KiB of disk reads. */
     uint64_t entries;
     bool is_scan; /* for sstable_start_blocks; see sstable_iter_mark_scan */
 } sstable_slice;
@@ -241,7 +242,8 @@ void co_fn sstable_start_blocks(sstable *t, bytes key, bool backward, const ssta
  * An iterator reads ahead by itself while its blocks follow each other (read_ahead.h). */
 typedef struct sstable_iter sstable_iter;
 sstable_iter *sstable_iter_new(sstable *t);
-/* One whose large blocks are charged to the account of an arena. ERR_NEEDS_MEMORY: that refused. */
+/* The same, but it charges large blocks to the arena's account. A move returns ERR_NEEDS_MEMORY if
+ * the account refuses a block. */
 sstable_iter *sstable_iter_new_for(sstable *t, const arena *a);
 /* Before the first seek: its blocks go into the cache even if that is full. */
 void sstable_iter_keep_blocks(sstable_iter *it);
@@ -250,9 +252,8 @@ void sstable_iter_spare_cache(sstable_iter *it);
 /* Its next moves read only the value blocks that the filter needs, so its rows may lack values
  * (model/row/large_values.h). The filter must outlive these moves. */
 void sstable_iter_filter_values(sstable_iter *it, value_filter *f);
-/* Before a seek: the iterator reads the expected entries at once, and reads ahead no further than
- * the end. This holds until the next call, and slice->end must stay valid as long. It only stores
- * the two values. */
+/* Before a seek: makes the iterator read the expected entries at once, and read ahead no further
+ * than slice->end, which must stay valid until the next call. The call itself reads nothing. */
 void sstable_iter_expect(sstable_iter *it, const sstable_slice *slice);
 /* To read the whole file once, in order: it leaves the caches alone, and its buffer has at most
  * buffer_max bytes. Fails when the file's index cannot be read. */
@@ -265,9 +266,9 @@ int co_fn sstable_iter_seek(sstable_iter *it, bytes key, bool backward, err_info
 /* Forward, to the last entry of the block that lies at this share (0 to 1) of the file's blocks by
  * size. An entry that is larger than a block is the last of its block. */
 int co_fn sstable_iter_seek_share(sstable_iter *it, double share, err_info *err);
-/* Before a seek: the pages and blocks that it reads displace none that other reads use. It reads
- * the summary of a file that rests, and leaves an error to the seek. Its buffer grows up to
- * buffer_max bytes. */
+/* Before a seek: keeps the iterator from evicting cached pages and blocks that other reads use, and
+ * lets its buffer grow to buffer_max bytes. If the file rests, this reads its summary; the seek
+ * reports any error. */
 void co_fn sstable_iter_mark_scan(sstable_iter *it, size_t buffer_max);
 /* One on, in the direction of the last seek. */
 int co_fn sstable_iter_next(sstable_iter *it, err_info *err);
@@ -276,6 +277,12 @@ int co_fn sstable_iter_skip(sstable_iter *it, err_info *err);
 /* A place names an entry of one file: its block's number, and 32 bits for its offset in the block.
  * Places ascend as keys do. */
 uint64_t sstable_iter_place(const sstable_iter *it);
+/* Estimates the bytes before a place, if blocks have about this size. */
+static inline double sstable_place_offset(uint64_t place, uint32_t block_bytes)
+{
+    const uint32_t inside = (uint32_t)place;
+    return (double)(place >> 32) * block_bytes + (inside < block_bytes ? inside : block_bytes);
+}
 /* Forward from that entry on. ERR_NOT_FOUND: no entry has this place. */
 int co_fn sstable_iter_seek_place(sstable_iter *it, uint64_t place, err_info *err);
 /* Starts to read the blocks with these ascending numbers, which an iterator that moves forward

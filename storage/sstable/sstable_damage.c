@@ -5,6 +5,7 @@
  */
 #include <inttypes.h>
 
+#include "storage/sstable/paged_dictionary.h"
 #include "storage/sstable/sstable_internal.h"
 
 static bool damage_is_known(const sstable *t, const sstable_damage *d)

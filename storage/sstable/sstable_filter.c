@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "model/key.h"
+#include "storage/sstable/paged_dictionary.h"
 #include "storage/sstable/sstable_internal.h"
 
 enum { SECTIONS_PER_STEP = 16, SHARDS_MAX = 4096, SHORT_KEY_BYTES = 128 };

@@ -276,7 +276,7 @@ uint64_t sstable_writer_size(const sstable_writer *w)
 bool sstable_writer_has_reached(sstable_writer *w, uint64_t size)
 {
     if (sstable_writer_size(w) >= size)
-        paged_builder_release(&w->paged);
+        paged_builder_write_held(&w->paged);
     return sstable_writer_size(w) >= size;
 }
 

@@ -11,6 +11,7 @@
 #include "runtime/rare_path.h"
 #include "storage/sstable/block/block_codec.h"
 #include "storage/sstable/number_index.h"
+#include "storage/sstable/paged_dictionary.h"
 #include "storage/sstable/table_format.h"
 
 enum { BLOCK_MAX = 1 << 30, SNAPPY_RATIO_MAX = 64 };
@@ -212,7 +213,7 @@ int table_reader_open(const table_input *in, table_reader **ret, err_info *err)
     t->in = *in;
     int r = in->paged ? 0 : read_index(t, err);
     t->blocks = in->paged ? paged_index_facts(in->paged)->blocks : t->index.n;
-    if (in->paged && paged_index_facts(in->paged)->format == FORMAT_VALUE_BLOCKS)
+    if (in->paged && paged_index_facts(in->paged)->format == SSTABLE_FORMAT_4)
         t->value_index = in->paged;
     *ret = r == 0 ? t : table_reader_free(t);
     return r;

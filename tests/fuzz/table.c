@@ -4,6 +4,7 @@
  */
 #include "base/must.h"
 #include "storage/sstable/paged_builder.h"
+#include "storage/sstable/paged_dictionary.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/table_cursor.h"
 #include "tests/fuzz/harness/memory.h"
@@ -142,10 +143,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const bytes input = bytes_of(data, size), entry = BYTES_LIT("\0\0\1k\1v\0\0\0\0\1\0\0\0");
     read_table(input, NULL);
-    read_parts(input, BYTES_NULL, BYTES_NULL, FORMAT_PAGED);
-    read_parts(entry, input, BYTES_NULL, FORMAT_PAGED);
-    read_parts(entry, BYTES_NULL, input, FORMAT_PAGED);
-    read_parts(entry, BYTES_NULL, input, FORMAT_NEWEST);
+    read_parts(input, BYTES_NULL, BYTES_NULL, SSTABLE_FORMAT_2);
+    read_parts(entry, input, BYTES_NULL, SSTABLE_FORMAT_2);
+    read_parts(entry, BYTES_NULL, input, SSTABLE_FORMAT_2);
+    read_parts(entry, BYTES_NULL, input, SSTABLE_FORMAT_NEWEST);
     write_and_read(input);
     return 0;
 }

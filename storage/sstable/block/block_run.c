@@ -6,6 +6,7 @@
 
 #include "base/must.h"
 #include "storage/sstable/block/compressor.h"
+#include "storage/sstable/paged_dictionary.h"
 #include "storage/sstable/paged_format.h"
 #include "storage/sstable/sstable_internal.h"
 

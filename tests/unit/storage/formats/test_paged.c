@@ -5,6 +5,7 @@
 #include "model/key.h"
 #include "model/row/row.h"
 #include "storage/sstable/paged_builder.h"
+#include "storage/sstable/paged_dictionary.h"
 #include "storage/sstable/table_cursor.h"
 #include "tests/fuzz/harness/memory.h"
 #include "tests/unit/runtime/suite.h"
@@ -160,7 +161,7 @@ static int open_in_caches(opened *o)
     err_info e = {0};
     file_footer f;
     int r = footer_read(read_counted, o, o->file.n, &f, &e);
-    if (r == 0 && f.format < FORMAT_PAGED)
+    if (r == 0 && f.format < SSTABLE_FORMAT_2)
         r = ERR_CORRUPT;
     if (r == 0)
         r = paged_index_open(&(page_source){read_counted, o, o->pages}, &f, &o->index, &e);
@@ -256,7 +257,7 @@ static void what_is_written_is_read(void **state)
                                1 + chance(chance(2) ? 200 : 5000),
                                1 + chance(400),
                                (unsigned)chance(12),
-                               round % 3 ? FORMAT_NEWEST : FORMAT_PAGED};
+                               round % 3 ? SSTABLE_FORMAT_NEWEST : SSTABLE_FORMAT_2};
         layout.compression.dictionary = (dictionary_use)chance(3);
         buf file = {0};
         opened o;
@@ -322,8 +323,8 @@ static void flip_each_byte(unsigned format)
 static void every_flip_is_an_error(void **state)
 {
     (void)state;
-    flip_each_byte(FORMAT_PAGED);
-    flip_each_byte(FORMAT_NEWEST);
+    flip_each_byte(SSTABLE_FORMAT_2);
+    flip_each_byte(SSTABLE_FORMAT_NEWEST);
 }
 
 /* ---- memory and size ---- */

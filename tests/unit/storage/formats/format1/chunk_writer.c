@@ -49,6 +49,6 @@ void chunk_writer_put(chunk_writer *w, const void *p, size_t n, buf *out)
 void chunk_writer_finish(chunk_writer *w, buf *out)
 {
     chunk_writer_end_chunk(w, out);
-    file_footer f = {FORMAT_CHUNKS, (uint8_t)w->compressor.params.kind, w->n, w->at, w->end};
+    file_footer f = {SSTABLE_FORMAT_1, (uint8_t)w->compressor.params.kind, w->n, w->at, w->end};
     footer_write(&f, buf_view(&w->index), out);
 }
