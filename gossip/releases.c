@@ -8,7 +8,7 @@ static const struct {
 } releases[] = {
     [RELEASE_UNKNOWN] = {"unknown"},
 #define RELEASE(name, version, net_version, protocol) [name] = {version, net_version, protocol},
-#include "proto/internode/releases.def"
+#include "base/releases.def"
 #undef RELEASE
 };
 

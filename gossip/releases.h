@@ -1,6 +1,6 @@
 /* releases.h: which release a peer runs, and whether this node can share a ring with it.
  *
- * The table is proto/internode/releases.def. A feature that the previous release would misread
+ * The table is base/releases.def. A feature that the previous release would misread
  * waits until all members run this one (coordinator/cluster/features.h).
  *
  * Thread: pure functions.
@@ -12,16 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/errors.h"
-
-typedef enum release_number {
-    RELEASE_UNKNOWN,
-#define RELEASE(name, ...) name,
-#include "proto/internode/releases.def"
-#undef RELEASE
-    RELEASE_END,
-    RELEASE_CURRENT = RELEASE_END - 1,
-    RELEASE_PREVIOUS = RELEASE_CURRENT - 1
-} release_number;
+#include "base/release_number.h"
 
 /* The newest release that fits what a node gossips. A later release counts as this one. */
 release_number release_of_net_version(bytes value);

@@ -255,10 +255,15 @@ const bytes *ring_common_token(const endpoint *a, const endpoint *b)
     return NULL;
 }
 
+bool ring_member_runs(const ring *r, unsigned i, release_number release)
+{
+    return i == r->local || r->endpoints[i].release >= release;
+}
+
 const endpoint *ring_find_earlier(const ring *r, release_number release)
 {
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (i != r->local && r->endpoints[i].release < release)
+        if (!ring_member_runs(r, i, release))
             return &r->endpoints[i];
     return NULL;
 }

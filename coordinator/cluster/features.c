@@ -25,6 +25,11 @@ int coordinator_require_release(coordinator *c, request *rq, release_number rele
     return code;
 }
 
+bool ring_knows_table(const ring *r, const table *t)
+{
+    return !ring_find_earlier(r, table_first_release(t));
+}
+
 bool coordinator_writes_dictionaries(coordinator *c)
 {
     return storage_format(c->storage) >= SSTABLE_FORMAT_3;

@@ -2,6 +2,7 @@
  * count too, because they get the schema and their hints when they return.
  *
  * Thread: any worker.
+ * Manual: docs/internals/releases.md, "Gating a feature".
  */
 #pragma once
 #include "coordinator/coordinator.h"
@@ -9,9 +10,11 @@
 
 /* Whether all members of the current ring run this release or a later one. */
 bool coordinator_all_run(coordinator *c, env *e, release_number release);
-/* Whether the SSTable format that this node writes has compression dictionaries. */
-bool coordinator_writes_dictionaries(coordinator *c);
-/* Returns ERR_NOT_SUPPORTED unless coordinator_all_run holds. `feature` is a plural noun, which
- * begins the message. */
+/* Returns ERR_NOT_SUPPORTED unless they do. `feature`, a plural noun, begins the message. */
 int coordinator_require_release(coordinator *c, request *rq, release_number release,
                                 const char *feature);
+/* Whether all members have the table. Nothing writes to a new system table until they do, so it
+ * needs no repair before that. */
+bool ring_knows_table(const ring *r, const table *t);
+/* Whether the SSTable format that this node writes has compression dictionaries. */
+bool coordinator_writes_dictionaries(coordinator *c);

@@ -67,18 +67,24 @@ typedef struct reading {
 
 /* ---- asking ---- */
 
-/* From now on, the replicas are asked for all values. */
-static void ask_for_all_values(reading *x)
+/* Replaces the read and its command by copies, and returns the new command. The originals belong
+ * to the caller, which may use them again. */
+static read_command *copy_command(reading *x)
 {
-    if (!x->q->command->valued)
-        return;
     replicated_read *own = arena_alloc(x->rq->arena, sizeof *own);
     read_command *command = arena_alloc(x->rq->arena, sizeof *command);
     *command = *x->q->command;
-    command->valued = NULL;
     *own = *x->q;
     own->command = command;
     x->q = own;
+    return command;
+}
+
+/* From now on, the replicas are asked for all values. */
+static void ask_for_all_values(reading *x)
+{
+    if (x->q->command->valued)
+        copy_command(x)->valued = NULL;
 }
 
 static atomic_uint *scans_without_digests(const reading *x)
@@ -614,26 +620,11 @@ static bool prepare_again(reading *x, int64_t deadline)
     return true;
 }
 
-/* A replica that stops for the size of its answer must not agree with one that has no more rows. */
-static const replicated_read *with_end_in_digests(const replicated_read *q, arena *a)
-{
-    if (!q->command->max_bytes)
-        return q;
-    replicated_read *own = arena_alloc(a, sizeof *own);
-    read_command *command = arena_alloc(a, sizeof *command);
-    *command = *q->command;
-    command->max_bytes |= READ_END_TOLD;
-    *own = *q;
-    own->command = command;
-    return own;
-}
-
 /* Release 0.7.0 cannot omit values, and pending replicas may get the result as a write. */
 static bool needs_all_values(const replica_plan *p)
 {
     for (unsigned i = 0; i < p->n; i++)
-        if (p->replicas[i] != p->ring->local &&
-            p->ring->endpoints[p->replicas[i]].release < RELEASE_0_8)
+        if (!ring_member_runs(p->ring, p->replicas[i], RELEASE_0_8))
             return true;
     return read_has_pending(p);
 }
@@ -641,7 +632,10 @@ static bool needs_all_values(const replica_plan *p)
 int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q, read_result **ret)
 {
     reading *x = arena_alloc(rq->arena, sizeof *x);
-    *x = (reading){.c = c, .rq = rq, .q = with_end_in_digests(q, rq->arena)};
+    *x = (reading){.c = c, .rq = rq, .q = q};
+    /* A replica that stops for the size of its answer must not agree with one that has no more. */
+    if (q->command->max_bytes)
+        copy_command(x)->max_bytes |= READ_END_TOLD;
     arena_init(&x->large, ACCOUNT_ALLOWANCE);
     if (q->command->valued && needs_all_values(&q->plan))
         ask_for_all_values(x);

@@ -5,7 +5,7 @@
  * only that comparison decides what is written. */
 #include <stdlib.h>
 
-#include "coordinator/cluster/new_tables.h"
+#include "coordinator/cluster/features.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/repair/repair_round.h"
 #include "coordinator/repair/repaired.h"

@@ -1,5 +1,5 @@
 /* Repairs one table over the ranges of a session, one range at a time. See repair_compare.h. */
-#include "coordinator/cluster/new_tables.h"
+#include "coordinator/cluster/features.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/repair/repair_round.h"

@@ -14,6 +14,7 @@
 
 #include "base/arena.h"
 #include "base/map.h"
+#include "base/release_number.h"
 #include "base/uuid.h"
 #include "model/key.h"
 #include "model/read/read.h"
@@ -339,6 +340,9 @@ static inline bool column_is_hidden(const table *t, const column *c)
         return c->kind == COLUMN_CLUSTERING || c->kind == COLUMN_REGULAR;
     return table_is_compact(t) && c->kind == COLUMN_REGULAR && c->type->kind == TYPE_EMPTY;
 }
+/* The release that added a replicated system table. RELEASE_UNKNOWN, which precedes all releases,
+ * if the previous one has the table too. */
+release_number table_first_release(const table *t);
 /* NULL: none, or t is NULL. */
 const index_def *table_index(const table *t, const char *name);
 

@@ -33,6 +33,7 @@ typedef struct definition {
     int gc_grace_s;
     const char *columns;
     int default_ttl_s;
+    release_number first_release; /* see table_first_release */
 } definition;
 
 #define WEEK 604800
@@ -139,8 +140,17 @@ static const definition definitions[] = {
     {"system_auth", "ilion_service_levels", "service levels, and the roles that have one",
      NINETY_DAYS,
      "P scope text; C kind text; C name text; requests_per_second int; service_level text;"
-     "shares int; timeout duration; workload_type text"},
+     "shares int; timeout duration; workload_type text",
+     .first_release = RELEASE_0_8},
 };
+
+release_number table_first_release(const table *t)
+{
+    for (const definition *d = definitions; d < definitions + ARRAY_LEN(definitions); d++)
+        if (d->first_release && !strcmp(d->name, t->name) && !strcmp(d->keyspace, t->keyspace))
+            return d->first_release;
+    return RELEASE_UNKNOWN;
+}
 
 /* As Cassandra numbers its own tables: system.local is 7ad54392-bcdd-35a6-8417-4e047860b377. */
 uuid static_table_id(const char *keyspace, const char *name)
