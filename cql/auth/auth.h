@@ -241,11 +241,10 @@ typedef struct external_role {
     bool is_undecided;   /* the service has failed */
 } external_role;
 /* Asks auth_params.external about a name that has no stored password. A refusal is not an error.
- * Errors: ERR_UNAVAILABLE if the service fails, or system_auth cannot be read. */
+ * Errors: ERR_UNAVAILABLE if the service fails, and ERR_ROLES_UNREADABLE. */
 int co_fn external_find_role(cql *q, request *rq, const login_attempt *attempt, external_role *ret);
-/* Turns the error of a read of system_auth into that of a login. External logins and certificates
- * have no cache to fall back on, so with them it is ERR_UNAVAILABLE, after which drivers retry. */
-int login_cannot_authenticate(const cql *q, request *rq);
+/* Turns the error of a read of system_auth into ERR_ROLES_UNREADABLE. */
+int login_cannot_authenticate(request *rq);
 /* The place in the hash queue of rq->client, acting as `name`. */
 hash_ticket auth_ticket(auth *a, const request *rq, bytes name);
 /* Waits for a turn and hashes a new password. */

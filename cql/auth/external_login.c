@@ -26,7 +26,7 @@ static int co_fn admit(cql *q, request *rq, bytes identity, const char *bound, e
     credentials stored;
     rq->identity = arena_str(rq->arena, identity);
     if (credentials_read(q, rq, bytes_str(bound), &stored) < 0)
-        return login_cannot_authenticate(q, rq);
+        return login_cannot_authenticate(rq);
     if (credentials_have_password(&stored))
         *ret = (external_role){
             .refusal = arena_printf(rq->arena, "'%s' is bound to %s, which has a stored password",
@@ -46,7 +46,7 @@ static int co_fn find_by_token(cql *q, request *rq, const login_attempt *attempt
     if (r < 0)
         return note_refusal(rq, r, ret);
     if (identity_read_role(q, rq, identity, &bound) < 0)
-        return login_cannot_authenticate(q, rq);
+        return login_cannot_authenticate(rq);
     if (bound && bytes_eq_str(attempt->name, bound))
         return admit(q, rq, identity, bound, ret);
     *ret = (external_role){
@@ -64,7 +64,7 @@ int co_fn external_find_role(cql *q, request *rq, const login_attempt *attempt, 
     const char *bound = NULL;
     if (services->check_password && unicode_is_valid(identity) &&
         identity_read_role(q, rq, identity, &bound) < 0)
-        return login_cannot_authenticate(q, rq);
+        return login_cannot_authenticate(rq);
     if (bound) {
         int r = services->check_password(services->arg, rq, attempt->name, attempt->password);
         return r < 0 ? note_refusal(rq, r, ret) : admit(q, rq, identity, bound, ret);

@@ -62,13 +62,18 @@ static bool was_verified(const login *l)
     return cached.of.exists && password_digest_eq(&cached.digest, &l->now.digest);
 }
 
-int login_cannot_authenticate(const cql *q, request *rq)
+int login_cannot_authenticate(request *rq)
 {
     const char *why = arena_strdup(rq->arena, rq->err->text);
-    const bool has_no_cache = q->auth->params.external || rq->identity;
     *rq->err = (err_info){0};
-    return err_set(rq->err, has_no_cache ? ERR_UNAVAILABLE : ERR_BAD_CREDENTIALS,
-                   "Unable to perform authentication: %s", why);
+    return err_set(rq->err, ERR_ROLES_UNREADABLE, "Unable to perform authentication: %s", why);
+}
+
+int cql_login_client_error(const cql *q, const request *rq, int code)
+{
+    if (code != ERR_ROLES_UNREADABLE)
+        return code;
+    return q->auth->params.external || rq->identity ? ERR_UNAVAILABLE : ERR_BAD_CREDENTIALS;
 }
 
 /* The cache is only a fallback. A login from it could bind the connection to a role that another
@@ -95,7 +100,7 @@ static int co_fn find_credentials(login *l)
         return 0;
     }
     if (!falls_back)
-        return login_cannot_authenticate(l->q, l->rq);
+        return login_cannot_authenticate(l->rq);
     *own.err = (err_info){0};
     l->now.retry_us = env_mono_us(own.env) + a->params.credentials_us;
     return 0;
@@ -147,8 +152,8 @@ static int co_fn enter(cql *q, request *rq, user *who, user **ret)
 {
     request own = *rq;
     own.user = who;
-    int r = auth_load_rights(q, &own) < 0 ? login_cannot_authenticate(q, rq)
-                                          : auth_check_address(q, &own);
+    int r =
+        auth_load_rights(q, &own) < 0 ? login_cannot_authenticate(rq) : auth_check_address(q, &own);
     if (r < 0)
         user_unref(who);
     else
@@ -225,13 +230,13 @@ static int co_fn enter_identity(cql *q, request *rq, bytes identity, user **ret)
         return err_set(rq->err, ERR_BAD_CREDENTIALS,
                        "Unable to extract Spiffe from the certificate");
     if (identity_read_role(q, rq, identity, &role) < 0)
-        return login_cannot_authenticate(q, rq);
+        return login_cannot_authenticate(rq);
     if (!role)
         return err_set(rq->err, ERR_BAD_CREDENTIALS, "Certificate identity '%s' not authorized",
                        login_name_text(identity, rq->arena));
     const bytes name = bytes_str(role);
     if (credentials_read(q, rq, name, &stored) < 0)
-        return login_cannot_authenticate(q, rq);
+        return login_cannot_authenticate(rq);
     return enter_role(q, rq, name, &stored, ret);
 }
 

@@ -33,14 +33,18 @@ typedef struct external_logins {
 /* Checks a name and a password, and logs a failure. A password that was correct before costs one
  * read of system_auth, and keeps working while system_auth is unavailable. Others wait for bcrypt
  * in a queue that is fair between the addresses in rq->client.
- * Returns ERR_BAD_CREDENTIALS if the credentials are wrong or cannot be checked, and ERR_OVERLOADED
- * if that queue is full. ERR_UNAVAILABLE: an external service cannot decide now, and the client
- * must not get an answer that it takes for a refusal. Sets rq->identity. */
+ * Returns ERR_BAD_CREDENTIALS if the credentials are wrong, ERR_ROLES_UNREADABLE if system_auth
+ * cannot be read, and ERR_OVERLOADED if that queue is full. ERR_UNAVAILABLE: an external service
+ * cannot decide now, and the client must not get an answer that it takes for a refusal. Sets
+ * rq->identity. */
 int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret);
 /* Logs in as the role of the identity in a verified certificate. `identity` is empty if the
- * certificate has none. Sets rq->identity. ERR_UNAVAILABLE, as above: system_auth cannot be read.
- */
+ * certificate has none. Sets rq->identity. ERR_BAD_CREDENTIALS, ERR_ROLES_UNREADABLE. */
 int co_fn cql_login_identity(cql *q, request *rq, bytes identity, user **ret);
+/* The error that the client gets for a failed login. ERR_ROLES_UNREADABLE becomes a refusal, as in
+ * Cassandra. But external logins and certificates have no cache to fall back on, so with them it
+ * becomes ERR_UNAVAILABLE, after which drivers retry. */
+int cql_login_client_error(const cql *q, const request *rq, int code);
 /* Logs rq->err for a login that the front end refused itself. Rate limited. */
 void cql_log_failed_login(cql *q, const request *rq, bytes name);
 

@@ -119,6 +119,7 @@ static int status_of(int code)
     } map[] = {
         {ERR_INVALID, HTTP_STATUS_BAD_REQUEST},
         {ERR_BAD_CREDENTIALS, HTTP_STATUS_UNAUTHORIZED},
+        {ERR_ROLES_UNREADABLE, HTTP_STATUS_UNAUTHORIZED},
         {ERR_UNAUTHORIZED, HTTP_STATUS_FORBIDDEN},
         {ERR_NOT_FOUND, HTTP_STATUS_NOT_FOUND},
         {ERR_NOT_SUPPORTED, HTTP_STATUS_NOT_IMPLEMENTED},
@@ -137,7 +138,8 @@ static int status_of(int code)
 static json_t *error_json(const admin_request *q, int code)
 {
     json_t *text = json_string(q->err.text[0] ? q->err.text : err_text(code));
-    return json_pack("{s:o}", "error", text ? text : json_string(err_text(code)));
+    return json_pack("{s:o, s:o*}", "error", text ? text : json_string(err_text(code)),
+                     "roles_unreadable", code == ERR_ROLES_UNREADABLE ? json_true() : NULL);
 }
 
 /* Returns whether the connection can take another request. */

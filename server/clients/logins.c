@@ -104,6 +104,8 @@ int co_fn connection_login(node *n, connection *c, request *rq, bytes name, byte
     int r = identity.p ? certificate_login(n, rq, identity, &logged_in)
                        : cql_attempt_login(n->cql, rq, &attempt, &logged_in);
     c->logging_in = false;
+    if (r == ERR_ROLES_UNREADABLE)
+        r = rq->err->code = cql_login_client_error(n->cql, rq, r);
     if (r == ERR_UNAVAILABLE)
         close_undecided(c);
     c->failed_logins = r < 0 ? c->failed_logins + 1 : 0;

@@ -208,9 +208,13 @@ static int answer_code(long status)
     }
 }
 
-static int refused(const node_address *at, long status, const char *why, err_info *err)
+/* Turns the node's error into nodetool's, with advice if the login or a permission has failed. */
+static int refused(const node_address *at, long status, const json_t *answer, err_info *err)
 {
-    if (strstr(why, "Unable to perform authentication") == why && status == 401)
+    const char *why = json_string_value(json_object_get(answer, "error"));
+    if (!why)
+        why = "the node refused without a reason";
+    if (status == 401 && json_is_true(json_object_get(answer, "roles_unreadable")))
         return unreachable(at, why, "", err); /* the password was not checked */
     if (status == 401)
         return unreachable(at, why,
@@ -272,10 +276,7 @@ static int read_answer(const node_address *at, CURL *curl, bytes body, json_t **
         *ret = json;
         return 0;
     }
-    const char *why = json_string_value(json_object_get(json, "error"));
-    int r = json_is_object(json)
-                ? refused(at, status, why ? why : "the node refused without a reason", err)
-                : foreign(at, err);
+    int r = json_is_object(json) ? refused(at, status, json, err) : foreign(at, err);
     json_decref(json);
     return r;
 }

@@ -46,7 +46,7 @@ static int co_fn log_in(admin_request *q, bytes name, const bytes *password)
                                          &q->rq.user)
                      : certificate_login(q->node, &q->rq, name, &q->rq.user);
     --a->logins.n, --*own;
-    if (r == ERR_UNAVAILABLE)
+    if (cql_login_client_error(q->node->cql, &q->rq, r) == ERR_UNAVAILABLE)
         q->status = HTTP_STATUS_SERVICE_UNAVAILABLE;
     return r;
 }
@@ -74,12 +74,9 @@ static int co_fn log_in_by_request(admin_request *q)
     return log_in(q, name, &password);
 }
 
-/* If a login has failed because the node cannot read the roles, says how an operator gets in. */
+/* Appends to the error how an operator gets in while the node cannot read the roles. */
 static void add_way_in(admin_request *q)
 {
-    static const char undecided[] = "Unable to perform authentication";
-    if (strncmp(q->err.text, undecided, strlen(undecided)) != 0)
-        return;
     err_set(&q->err, q->err.code,
             "%s. Logins need the replicas of system_auth. To get in without them, %s"
             "run nodetool on the node's own machine without a username or a certificate",
@@ -95,7 +92,7 @@ int co_fn access_authenticate(admin_request *q)
     if (!access_has_logins(q->node) || (!has_credentials && !requires_login(q)))
         return 0;
     int r = log_in_by_request(q);
-    if (r < 0)
+    if (r == ERR_ROLES_UNREADABLE)
         add_way_in(q);
     return r;
 }
