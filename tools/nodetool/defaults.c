@@ -72,7 +72,7 @@ static bool implies_ssl(const source *s)
 
 /* ---- reading ---- */
 
-/* Takes the words of cqlshrc. NULL: the text is none of them. */
+/* Parses a boolean as cqlshrc spells it. Returns "" for on, OFF for off, and otherwise NULL. */
 static const char *switch_of(const char *text)
 {
     static const char *const words[] = {"0", "1", "no", "yes", "false", "true", "off", "on"};
@@ -161,7 +161,7 @@ static int find_key(const char *given, const char *origin, arena *a, key *ret, e
     return err_set(err, ERR_INVALID, "%s: unknown key; the keys are %s", origin, all);
 }
 
-/* A path in the file begins at the file's directory, or with ~/ at the home directory. */
+/* Resolves a path from the file: relative to the file's directory, or after ~/ to the home one. */
 static const char *resolve(const char *path, const char *file, arena *a)
 {
     const char *home = getenv("HOME"), *slash = strrchr(file, '/');
@@ -186,7 +186,7 @@ static int read_entry(source *s, const char *file, const ini_entry *entry, arena
     return set(s, k, keys[k].kind == VALUE_PATH ? resolve(text, file, a) : text, origin, err);
 }
 
-/* NULL: no file is named, and the default one is missing or in a directory that is closed to us. */
+/* The path of the file. NULL: none is named, and the default one is missing or inaccessible. */
 static const char *file_path(arena *a)
 {
     const char *named = getenv("ILION_NODETOOL_RC"), *home = getenv("HOME");
@@ -222,8 +222,8 @@ static int read_file(source *s, arena *a, err_info *err)
 
 /* ---- merging ---- */
 
-/* Whether `upper` has decided what the option k of `lower` would decide. So a password is never
- * sent for another role, and a lower source cannot turn off a verification that was asked for. */
+/* Whether option k of `lower` must be ignored because of a related option of `upper`. So a password
+ * is never sent for another role, and `lower` cannot turn off a verification that `upper` wants. */
 static bool is_overruled(const source *upper, const source *lower, key k)
 {
     const char *role = upper->values[KEY_USERNAME], *own_role = lower->values[KEY_USERNAME];

@@ -94,8 +94,8 @@ void format_auto_compaction(buf *out, const json_t *tables, bool each);
 void format_tables(buf *out, const json_t *tables); /* cfstats */
 void format_histograms(buf *out, const json_t *histograms);
 void format_histograms_compact(buf *out, const json_t *histograms);
-/* total: for the first line. The tables must be prepared (table_lines.h). A keyspace shows the sums
- * of its list "summed", or else of "tables". */
+/* `total` is the number of tables in the first line. The tables must be prepared (table_lines.h). A
+ * keyspace shows the sums over its list "summed", or over "tables" if it has no such list. */
 void format_tablestats(buf *out, const json_t *tables, size_t total, bool human);
 typedef struct tables_order {
     const char *key; /* as -F json has it: local_read_count */
@@ -117,5 +117,5 @@ void format_token_check(buf *out, const json_t *answer);
 void format_seeds(buf *out, const json_t *settings);
 void format_default_rf(buf *out, const json_t *settings);
 void format_gcstats(buf *out, const json_t *info);
-void format_samples(buf *out, const json_t *samples, bool all); /* all: no -a */
+void format_samples(buf *out, const json_t *samples, bool all); /* all: -a chose no samplers */
 void format_backups(buf *out, const json_t *backups);

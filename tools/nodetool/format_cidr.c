@@ -52,7 +52,8 @@ static void put_table(buf *out, json_t *rows, const char *const *head, size_t wi
     arena_done(&a);
 }
 
-/* The latencies in the layout's order: 5.0 has that of reloads last. The caller owns the object. */
+/* Returns the latencies in the layout's order, which in 5.0 ends with that of cache reloads. The
+ * caller owns the object. */
 static json_t *latency_rows(const json_t *answer)
 {
     static const char last[] = "CIDR groups cache reload latency (ns)";

@@ -331,7 +331,7 @@ void format_describecluster(buf *out, const json_t *cluster, const json_t *statu
         buf_printf(out, "\t%s -> Replication class: %s\n", name, json_string_value(value));
 }
 
-/* The states of Cassandra 5.0 that a node has here too, in its order. */
+/* The gossip states that Ilion shares with Cassandra 5.0, in Cassandra's order. */
 static const char *const states_of_5[] = {
     "STATUS",      "LOAD",        "SCHEMA", "DC", "RACK", "RELEASE_VERSION", "REMOVAL_COORDINATOR",
     "RPC_ADDRESS", "NET_VERSION", "HOST_ID"};

@@ -13,7 +13,7 @@
 #include "base/text.h"
 #include "tools/nodetool/format.h"
 
-/* JSON has no NaN, so this string, which is YAML's word for it, stands in. */
+/* JSON has no NaN, so values hold YAML's word for it as a string. */
 static const char NOT_A_NUMBER[] = ".NaN";
 
 json_t *format_real(double v)

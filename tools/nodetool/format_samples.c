@@ -10,7 +10,7 @@ static const char *const by_time[4][2] = {{"Query", "value"}, {"Microseconds", "
 
 /* In the order of printing. */
 static const struct {
-    bool own, of_5;      /* the layouts that have it here */
+    bool own, of_5;      /* the layouts that print it in this position */
     const char *sampler; /* NULL: Ilion has none, so it records nothing */
     const char *title;
     const char *const (*columns)[2]; /* heading, field */

@@ -16,7 +16,7 @@ typedef struct sums {
     double reads, read_us, writes, write_us, pending_flushes;
 } sums;
 
-/* Sums the tables that a keyspace's lines stand for. */
+/* Sums the tables of a keyspace for its own lines. */
 static sums sum_up(const json_t *ks)
 {
     const json_t *summed = json_object_get(ks, "summed");
@@ -198,10 +198,10 @@ json_t *tablestats_object(const json_t *tables, size_t total, bool human)
 /* ---- histograms ---- */
 
 /* The columns of tablehistograms in 5.0. Ilion's own layout swaps the first and the third. */
-static const struct spread {
+static const struct histogram_column {
     const char *title, *unit, *field;
     bool of_files; /* whole numbers, and NaN without SSTables */
-} spreads[] = {
+} histogram_columns[] = {
     {"Read Latency", "(micros)", "read_us", false},
     {"Write Latency", "(micros)", "write_us", false},
     {"SSTables", "", "read_sstables", false},
@@ -209,9 +209,9 @@ static const struct spread {
     {"Cell Count", "", "partition_cells", true},
 };
 
-static const struct spread *spread_at(size_t column)
+static const struct histogram_column *column_at(size_t column)
 {
-    return &spreads[layout_is_5() || column > 2 ? column : 2 - column];
+    return &histogram_columns[layout_is_5() || column > 2 ? column : 2 - column];
 }
 
 static int width_at(size_t column)
@@ -268,8 +268,8 @@ void format_proxyhistograms(buf *out, const json_t *latencies)
 /* Appends one percentile of each histogram. */
 static void put_percentiles(buf *out, const json_t *h, double share)
 {
-    for (size_t k = 0; k < ARRAY_LEN(spreads); k++) {
-        const struct spread *s = spread_at(k);
+    for (size_t k = 0; k < ARRAY_LEN(histogram_columns); k++) {
+        const struct histogram_column *s = column_at(k);
         double v = percentile(json_object_get(h, s->field), share);
         if (isnan(v) && (s->of_files || !layout_is_5()))
             buf_printf(out, "%*s", width_at(k), "NaN");
@@ -285,11 +285,11 @@ void format_tablehistograms(buf *out, const json_t *h)
                      "percentiles\n");
     buf_printf(out, "%s/%s histograms\nPercentile", field_str(h, "keyspace"),
                field_str(h, "table"));
-    for (size_t k = 0; k < ARRAY_LEN(spreads); k++)
-        buf_printf(out, "%*s", width_at(k), spread_at(k)->title);
+    for (size_t k = 0; k < ARRAY_LEN(histogram_columns); k++)
+        buf_printf(out, "%*s", width_at(k), column_at(k)->title);
     buf_printf(out, "\n%10s", "");
-    for (size_t k = 0; k < ARRAY_LEN(spreads); k++)
-        buf_printf(out, "%*s", width_at(k), spread_at(k)->unit);
+    for (size_t k = 0; k < ARRAY_LEN(histogram_columns); k++)
+        buf_printf(out, "%*s", width_at(k), column_at(k)->unit);
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         buf_printf(out, "\n%-10s", rows[i].name);
         put_percentiles(out, h, rows[i].share);

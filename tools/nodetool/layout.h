@@ -1,7 +1,8 @@
 /* layout.h: which lines, labels and columns nodetool prints.
  *
  * Ilion's own layout never changes, because scripts for its releases read it. NODETOOL_LAYOUT=5.0
- * selects that of Cassandra 5.0. The layout is chosen once, before a command runs.
+ * selects that of Cassandra 5.0. The layout is chosen once, before a command runs. The two differ
+ * in many unrelated details, so each formatter asks where it prints one.
  */
 #pragma once
 #include <stdbool.h>

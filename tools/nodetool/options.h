@@ -261,7 +261,7 @@ typedef struct nodetool_options {
     const char *command; /* NULL: none */
     const char **args;   /* of the command; in the caller's array */
     int n_args;
-    const char *origins; /* of the options that defaults_apply has added; NULL: none */
+    const char *origins; /* where defaults_apply has found options; NULL: nowhere */
 } nodetool_options;
 
 /* args: room for argc pointers. An error leaves the command's name in *ret. */

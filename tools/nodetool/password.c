@@ -10,7 +10,7 @@
 
 #define NO_BREAK_SPACE "\xc2\xa0"
 
-/* The password in the rest of a line, which it modifies: the first word, or all between two double
+/* Cuts the password out of the rest of a line. It is the first word, or the text between two double
  * quotes if they enclose several words. So a password such as "abc" keeps its quotes. */
 static const char *cut_password(char *rest)
 {

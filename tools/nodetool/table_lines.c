@@ -10,19 +10,19 @@
 typedef enum kind {
     NO, /* the layout lacks the line */
     COUNT,
-    TROUBLE, /* a count, unless it is zero */
-    SIZE,    /* with -H in larger units */
+    COUNT_IF_ANY, /* the line is omitted if the count is zero */
+    SIZE,         /* with -H in larger units */
     SIZE_IF_ANY,
     MEMORY, /* as text always in larger units: 1.500KiB */
-    REAL,   /* at least zero */
+    REAL,   /* a negative value is shown as zero */
     RATIO,  /* as text with five places */
     MEAN,
     MEAN_MS,
     SHARE,
     LEVELS,
     LEVEL_SIZES,
-    TOLD,    /* as it is, if it is there */
-    OR_NULL, /* the same, but null in an object if it is not */
+    AS_IS,   /* the field unchanged; the line is omitted without it */
+    OR_NULL, /* the same, but -F shows null for a missing field */
     EMPTY,   /* an empty object, and no line of text */
 } kind;
 
@@ -30,10 +30,10 @@ typedef enum kind {
 static const struct line {
     kind own, of_5;
     const char *title, *key, *field;
-    const char *of; /* MEAN, MEAN_MS, SHARE: divided by */
+    const char *of; /* the field by which MEAN, MEAN_MS and SHARE divide */
 } lines[] = {
     {COUNT, COUNT, "SSTable count", "sstable_count", "sstables"},
-    {TROUBLE, TROUBLE, "SSTables that cannot be read", "unreadable_sstable_count",
+    {COUNT_IF_ANY, COUNT_IF_ANY, "SSTables that cannot be read", "unreadable_sstable_count",
      "unreadable_sstables"},
     {NO, COUNT, "Old SSTable count", "old_sstable_count", "old_sstables"},
     {NO, MEMORY, "Max SSTable size", "max_sstable_size", "max_sstable_bytes"},
@@ -61,9 +61,9 @@ static const struct line {
     {NO, SHARE, "Local read/write ratio", "local_read_write_ratio", "reads", "writes"},
     {NO, COUNT, "Pending flushes", "pending_flushes", "pending_flushes"},
     {COUNT, NO, "Pending compactions", "pending_compactions", "pending_compactions"},
-    {TOLD, NO, "Percent repaired", "percent_repaired", "percent_repaired"},
+    {AS_IS, NO, "Percent repaired", "percent_repaired", "percent_repaired"},
     {NO, REAL, "Percent repaired", "percent_repaired", "percent_of_data_repaired"},
-    {TOLD, NO, "Last repaired whole", "last_repaired_whole", "repaired_whole"},
+    {AS_IS, NO, "Last repaired whole", "last_repaired_whole", "repaired_whole"},
     {NO, MEMORY, "Bytes repaired", "bytes_repaired", "repaired_bytes"},
     {NO, MEMORY, "Bytes unrepaired", "bytes_unrepaired", "unrepaired_bytes"},
     {NO, MEMORY, "Bytes pending repair", "bytes_pending_repair", ""},
@@ -84,7 +84,7 @@ static const struct line {
      "max_partition_bytes"},
     {COUNT, COUNT, "Compacted partition mean bytes", "compacted_partition_mean_bytes",
      "mean_partition_bytes"},
-    {TOLD, NO, "SSTables in correct location", "sstables_in_correct_location",
+    {AS_IS, NO, "SSTables in correct location", "sstables_in_correct_location",
      "in_correct_location"},
     {NO, MEAN, "Average live cells per slice (last five minutes)",
      "average_live_cells_per_slice_last_five_minutes", "recent_rows_read", "recent_reads"},
@@ -98,7 +98,7 @@ static const struct line {
      "average_sstables_per_read_last_five_minutes", "recent_sstables_read", "recent_reads"},
     {COUNT, NO, "Slow queries", "slow_queries", "slow_queries"},
     {NO, SHARE, "Droppable tombstone ratio", "droppable_tombstone_ratio", "droppable_ratio"},
-    {NO, TOLD, "SSTables in correct location", "sstables_in_correct_location",
+    {NO, AS_IS, "SSTables in correct location", "sstables_in_correct_location",
      "in_correct_location"},
     {NO, EMPTY, "", "top_size_partitions", ""},
     {NO, EMPTY, "", "top_tombstone_partitions", ""},
@@ -208,7 +208,7 @@ static json_t *levels_of(const json_t *t)
     return v;
 }
 
-/* The line's field, divided if it has a divisor. `none` is the quotient without one. */
+/* The line's field, divided by its field `of` if it has one. Returns `none` if that is zero. */
 static double number_of(const json_t *t, const struct line *l, double none)
 {
     const double of = l->of ? field_real(t, l->of) : 1;
@@ -226,7 +226,7 @@ static json_t *value_of(const json_t *t, const struct line *l, bool human)
     case COUNT:
     case MEMORY:
         return json_integer(json_integer_value(field));
-    case TROUBLE:
+    case COUNT_IF_ANY:
         return v > 0 ? json_incref(field) : NULL;
     case SIZE:
         return size_of(v, human);
@@ -245,7 +245,7 @@ static json_t *value_of(const json_t *t, const struct line *l, bool human)
         return levels_of(t);
     case LEVEL_SIZES:
         return level_sizes_of(field, human);
-    case TOLD:
+    case AS_IS:
         return json_incref(field);
     case OR_NULL:
         return json_is_integer(field) ? size_of(v, human)
@@ -336,7 +336,7 @@ int table_lines_find(const char *key)
         {"read_latency", "local_read_latency_ms"},
         {"write_latency", "local_write_latency_ms"},
         {"twcs_max_duration", "twcs"},
-        {"dropped_mutations", "bytes_pending_repair"}, /* zero for all */
+        {"dropped_mutations", "bytes_pending_repair"}, /* zero for every table */
     };
     for (size_t i = 0; i < ARRAY_LEN(keys_of_5) && layout_is_5(); i++)
         if (strcmp(key, keys_of_5[i][0]) == 0)

@@ -92,7 +92,8 @@ static void put_duration(buf *out, const char *name, const char *ms_text)
     buf_printf(out, "\t%s: %lld%s\n", name, ms / units[i].ms, units[i].name);
 }
 
-/* In the order of printing. A line has a duration from a setting, or a fixed value. */
+/* In the order of printing. A line shows a duration from a setting, or a fixed value. Scripts for
+ * Cassandra 5.0 expect all of its lines, so that layout also has the settings that Ilion lacks. */
 static const struct config_line {
     bool own; /* Ilion's own layout has it too */
     const char *name, *value, *setting;

@@ -61,8 +61,8 @@ static bool is_listed(const text_table *t, const char *version, const char *addr
     return false;
 }
 
-/* Those connected now, which is when they were last seen: each address once for every version that
- * it speaks. */
+/* Lists each connected address once for each protocol version that it uses. Only present clients
+ * are known, so all were last seen now. */
 static void put_versions(buf *out, const json_t *clients)
 {
     text_table t;

@@ -38,7 +38,8 @@ static int change(session *s, const char *path, err_info *err)
     return 0;
 }
 
-/* add. Quotes that were pasted from a statement make another key, which is valid too. */
+/* denylist add. Quotes that were pasted from a statement become part of the key, which is still
+ * valid. */
 static int add_key(session *s, const char *path, err_info *err)
 {
     const char *key = s->options->args[3];

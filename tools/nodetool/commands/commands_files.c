@@ -137,7 +137,7 @@ static int load(session *s, buf *query, err_info *err)
     {
         char *line autofree = xprintf("%lld SSTables loaded from %s\n", field_int(one, "files"),
                                       field_str(one, "directory"));
-        if (layout_is_5()) /* Cassandra prints nothing, but the operator must learn of a zero */
+        if (layout_is_5()) /* Cassandra prints nothing, but a count of 0 must be seen */
             unicode_fprintf(stderr, "%s", line);
         else
             buf_str(&s->out, line);

@@ -88,7 +88,7 @@ static void add_category(guard_table *t, size_t i)
             add_threshold(t, name);
         else if (strcmp(categories[i].category, "values") == 0)
             add_row(t, name, arena_printf(t->a, "[%s]", field_str(t->settings, name)));
-        else if (*p == '+') /* without such a setting, nothing is refused or warned of */
+        else if (*p == '+') /* Ilion may lack it, and then acts as if it were off */
             add_row(t, name, value_of(t, name, strstr(name, "_enabled") ? "true" : "false"));
         else
             add_row(t, name, value_of(t, name, "null"));

@@ -22,7 +22,7 @@ static const char *internode_key(const char *type)
     return NULL;
 }
 
-/* A timeout between nodes that the node lacks is zero. */
+/* It prints 0 for an internode timeout that is not among the settings. */
 int run_get_timeout(session *s, err_info *err)
 {
     const char *type = s->options->args[0], *key = internode_key(type);

@@ -76,7 +76,7 @@ static int put_object(session *s, json_t *object, err_info *err)
     return r;
 }
 
-/* -s and -t. */
+/* Prints the tables as the options -s (sort) and -t (top) ask. */
 static int put_sorted(session *s, const json_t *answer, size_t total, err_info *err)
 {
     const nodetool_options *o = s->options;
@@ -97,7 +97,7 @@ static int put_sorted(session *s, const json_t *answer, size_t total, err_info *
 }
 
 /* In Ilion's own layout, a command that is called by its old name prints what 2.0 did. */
-static bool is_as_in_2(const session *s, const char *old_name)
+static bool wants_output_of_2(const session *s, const char *old_name)
 {
     return !layout_is_5() && strcasecmp(s->options->command, old_name) == 0;
 }
@@ -110,15 +110,16 @@ static int put_tables(session *s, const json_t *answer, size_t total, err_info *
         return put_sorted(s, answer, total, err);
     if (o->format)
         return put_object(s, tablestats_object(answer, total, o->human), err);
-    if (is_as_in_2(s, "cfstats") && !o->location_check)
+    if (wants_output_of_2(s, "cfstats") && !o->location_check)
         format_tables(&s->out, answer);
     else
         format_tablestats(&s->out, answer, total, o->human);
     return 0;
 }
 
-/* Adds what is printed but is not in the answer. Cassandra 5.0 sums all tables of a keyspace,
- * whichever it shows. For -l, no SSTable can be in the wrong place: there is one data directory. */
+/* Adds the fields that are printed but are not in the node's answer. Cassandra 5.0 sums all tables
+ * of a keyspace, even if it shows only some. Option -l finds no misplaced SSTable, because a node
+ * has one data directory. */
 static void prepare_tables(const nodetool_options *o, json_t *keyspaces)
 {
     size_t i, k;
@@ -164,7 +165,7 @@ static int put_histograms(session *s, const char *ks, const char *table, err_inf
     int r = session_send(s, "GET", &path, &answer, err);
     if (r < 0)
         return r;
-    if (!is_as_in_2(s, "cfhistograms"))
+    if (!wants_output_of_2(s, "cfhistograms"))
         format_tablehistograms(&s->out, answer);
     else
         (s->options->compact ? format_histograms_compact : format_histograms)(&s->out, answer);
