@@ -100,3 +100,16 @@ void text_put_real(buf *out, double d, bool single)
     }
     put_digits(out, s);
 }
+
+void name_list_add(name_list *l, const char *name)
+{
+    if (l->n++ < l->most)
+        l->shown = l->shown ? arena_printf(l->arena, "%s, %s", l->shown, name)
+                            : arena_strdup(l->arena, name);
+}
+
+const char *name_list_text(const name_list *l)
+{
+    return l->n > l->most ? arena_printf(l->arena, "%s and %u more", l->shown, l->n - l->most)
+                          : l->shown;
+}

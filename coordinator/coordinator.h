@@ -45,10 +45,9 @@ typedef struct coordinator_options {
     size_t mutation_max;      /* bytes of a mutation; 0: 16 MiB */
     size_t schema_max;        /* max_schema_memory (schema/budget.h); 0: none */
     /* A worker's bytes for the local requests that no caller waits for any more. Beyond them, this
-     * node misses writes. 0: UNAWAITED_MAX_BYTES. */
+     * node misses writes. At most 16 MiB, which is also what 0 means. */
     size_t unawaited_max;
 } coordinator_options;
-enum { UNAWAITED_MAX_BYTES = 16 << 20 };
 
 /* Loads the schema from storage. */
 int co_fn coordinator_open(env *e, const coordinator_options *o, coordinator **ret, err_info *err);

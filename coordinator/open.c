@@ -1,5 +1,6 @@
 /* Creates the modules and connects them: to each other (hooks.h), and to the verbs of peers. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
@@ -172,7 +173,7 @@ static coordinator *coordinator_new(env *e, const coordinator_options *o)
     c->tombstones_max = o->tombstones_max;
     c->tombstones_warn = o->tombstones_warn ? o->tombstones_warn : UINT32_MAX;
     c->mutation_max = o->mutation_max ? o->mutation_max : 16 << 20;
-    c->unawaited_max = o->unawaited_max ? o->unawaited_max : UNAWAITED_MAX_BYTES;
+    c->unawaited_max = MIN(o->unawaited_max ? o->unawaited_max : SIZE_MAX, 16 << 20);
     c->auto_snapshot = o->auto_snapshot;
     c->requires_login = o->requires_login;
     c->auto_snapshot_ttl_ms = o->auto_snapshot_ttl_ms;

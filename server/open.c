@@ -342,7 +342,7 @@ static int co_fn open_coordinator(node *n, err_info *err)
         .tombstones_warn = warn < UINT32_MAX ? (uint32_t)warn : 0,
         .mutation_max = (size_t)c->max_mutation_size_bytes,
         .schema_max = (size_t)c->max_schema_memory_bytes,
-        .unawaited_max = MIN(n->client_memory.shared_max, UNAWAITED_MAX_BYTES),
+        .unawaited_max = n->client_memory.shared_max,
         .auto_snapshot = c->auto_snapshot,
         .auto_cleanup = c->auto_cleanup,
         .auto_heal = heals_corruption(c),

@@ -77,10 +77,11 @@ void storage_stats(storage *s, const uuid *table, storage_table_stats *ret)
     ret->unreadable_sstables += unopened_count(t);
     for (unsigned i = 0; i < v->n_memtables; i++) {
         memtable *m = v->memtables[i];
+        const memtable_counts n = memtable_count(m);
         ret->memtable_bytes += m->bytes;
-        ret->memtable_rows += memtable_rows(m);
+        ret->memtable_rows += n.rows;
         if (pressure_exceeds_base(s, m->bytes)) { /* too much to leave out of the estimates */
-            ret->partitions_estimate += memtable_count_partitions(m);
+            ret->partitions_estimate += n.partitions;
             data_bytes += m->bytes;
         }
     }

@@ -295,7 +295,9 @@ static int co_fn apply_restore(storage *s, err_info *err)
     return r == 0 ? restore_plan_replay(s, err) : r;
 }
 
-/* Locks the data directory, reads its manifest, and pairs it with its commit log. */
+/* Locks the data directory, reads its manifest, and pairs it with its commit log. The manifest is
+ * checked before it is opened, because a new directory needs its id before its first manifest, and
+ * one that is refused must get none. */
 static int open_directories(storage *s, err_info *err)
 {
     env *e = s->env;

@@ -235,9 +235,9 @@ static int check_range(coordinator *c, request *rq, const table *t, const read_c
 
 int denylist_check_read(coordinator *c, request *rq, const read_command *cmd)
 {
-    const table *t = schema_table_by_id(current_schema(c, rq->env), &cmd->table);
     if (!rq->work || rq->work->limit.has_begun)
         return 0;
+    const table *t = schema_table_by_id(current_schema(c, rq->env), &cmd->table);
     if (!cmd->key.p)
         return check_range(c, rq, t, cmd);
     const int r = denylist_check_key(c, rq, t, cmd->key, DENIED_READ);

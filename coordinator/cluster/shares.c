@@ -54,13 +54,13 @@ share_class share_class_of(const char *name)
     return hash == SHARE_CLASS_DEFAULT ? 1 : hash;
 }
 
-/* Returns the first slot of a level that holds this class, or 0. */
-static unsigned slot_of(const shares *s, share_class class)
+/* Returns the first slot from `first` on that holds this class, or SLOTS. Slot 0 and the free slots
+ * hold the default class. */
+static unsigned find_slot(const shares *s, share_class class, unsigned first)
 {
-    for (unsigned i = 1; i < SLOTS; i++)
-        if (s->classes[i] == class)
-            return i;
-    return 0;
+    while (first < SLOTS && s->classes[first] != class)
+        first++;
+    return first;
 }
 
 static bool is_listed(const char *name, const share_level *levels, size_t n)
@@ -76,8 +76,8 @@ static void set_level(coordinator *c, const share_level *level)
 {
     shares *s = c->shares;
     const share_class class = share_class_of(level->name);
-    unsigned slot = slot_of(s, class);
-    if (!slot && !(slot = slot_of(s, SHARE_CLASS_DEFAULT)))
+    unsigned slot = find_slot(s, class, 1);
+    if (slot == SLOTS && (slot = find_slot(s, SHARE_CLASS_DEFAULT, 1)) == SLOTS)
         return;
     s->shares[slot] = level->shares ? MIN(level->shares, SHARES_MAX) : SHARES_MAX;
     if (s->names[slot])
@@ -110,8 +110,8 @@ void shares_set_levels(coordinator *c, const share_level *levels, size_t n)
 /* A request that has entered a class before stays in it, because its tasks may be waiting there. */
 void shares_enter(coordinator *c, const request *rq, share_class class)
 {
-    const unsigned slot = class == SHARE_CLASS_DEFAULT ? 0 : slot_of(c->shares, class);
-    if (!slot || !rq->account || !rq->work || rq->account->share.level)
+    const unsigned slot = find_slot(c->shares, class, 0);
+    if (!slot || slot == SLOTS || !rq->account || !rq->work || rq->account->share.level)
         return;
     const int64_t now_us = env_mono_us(rq->env);
     rq->account->share = (work_share){
@@ -124,8 +124,8 @@ void shares_enter(coordinator *c, const request *rq, share_class class)
 /* Returns a worker's counts of a class, or NULL if its level was dropped. */
 static class_counts *counts_of(const coordinator *c, const env *e, share_class class)
 {
-    const unsigned slot = class == SHARE_CLASS_DEFAULT ? 0 : slot_of(c->shares, class);
-    return slot || class == SHARE_CLASS_DEFAULT ? &c->shares->workers[e->worker].of[slot] : NULL;
+    const unsigned slot = find_slot(c->shares, class, 0);
+    return slot < SLOTS ? &c->shares->workers[e->worker].of[slot] : NULL;
 }
 
 __attribute__((noinline)) static void count_request(coordinator *c, const request *rq, uint64_t ns)

@@ -180,6 +180,7 @@ static key_ranges find_streamed(const step *x)
     return has_arrived && !last->missed ? x->was_pending : (key_ranges){0};
 }
 
+/* Unlike ring.n_dcs, it counts the nodes that are not placed yet. */
 static bool has_several_dcs(const ring *r)
 {
     for (unsigned i = 1; i < r->n_endpoints; i++)

@@ -2,7 +2,8 @@
  *
  * A node records a loss when it begins to serve a range without its rows, because no replica has
  * them. The entry ends when the table is restored, truncated or dropped, or when the operator
- * accepts the loss. It has no effect on requests.
+ * accepts the loss. Until then, the retention of backups keeps those from before the loss. The
+ * entry has no effect on requests.
  *
  * Thread: worker 0. Suspend: functions marked co_fn.
  * Format: docs/internals/formats.md, "holdings".

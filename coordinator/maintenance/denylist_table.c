@@ -14,7 +14,7 @@ enum { PAGE_ROWS = 1000 };
 
 typedef struct denylist_loader {
     denylist_options options;
-    bool has_started, has_failed, was_truncated; /* the last two: of the last load */
+    bool has_started, has_failed, was_truncated; /* the last two describe the last load */
     uint64_t failures;
     int64_t due_us;
     co_event rescheduled;
@@ -36,7 +36,7 @@ static const table *table_of(const schema *s)
 }
 
 /* The keyspace has three replicas by default, so a single node would never have a quorum. */
-static consistency level_of(const coordinator *c)
+static consistency consistency_of(const coordinator *c)
 {
     return current_ring(c, c->home)->n_endpoints == 1 ? CL_ONE : c->denylist_loader->options.cl;
 }
@@ -48,8 +48,8 @@ typedef struct list_reader {
     const table *table;
     int64_t now_s;
     denied_keys *list;
-    denied_key current; /* the table whose keys are being read */
-    size_t of_current;
+    denied_key current;     /* the table whose keys are being read */
+    size_t keys_of_current; /* also those beyond the limit */
 } list_reader;
 
 /* Appends a key of the current table, unless it exceeds a limit. */
@@ -57,7 +57,7 @@ static void take_key(list_reader *x, bytes key)
 {
     const denylist_options *o = &x->c->denylist_loader->options;
     denied_keys *list = x->list;
-    if (x->of_current++ >= o->max_keys_per_table || list->n >= o->max_keys_total) {
+    if (x->keys_of_current++ >= o->max_keys_per_table || list->n >= o->max_keys_total) {
         list->is_truncated = true;
         return;
     }
@@ -79,7 +79,7 @@ static void take_partition(list_reader *x, const partition *p, arena *scratch)
     if (!bytes_eq_str(names[0], x->current.keyspace) || !bytes_eq_str(names[1], x->current.table)) {
         arena *a = &x->list->memory;
         x->current = (denied_key){arena_str(a, names[0]), arena_str(a, names[1])};
-        x->of_current = 0;
+        x->keys_of_current = 0;
     }
     for (uint32_t i = 0; i < p->n_rows; i++)
         if (row_is_live(p->rows[i], x->now_s) &&
@@ -99,11 +99,14 @@ static int co_fn read_page(coordinator *c, const request *rq, list_reader *x, pa
     own.arena = &page;
     cmd.limit = PAGE_ROWS;
     page_position_resume(at, &cmd);
-    int r = coordinate_read(c, &own, &(read_request){x->table->in, &cmd, level_of(c)}, &found);
+    int r =
+        coordinate_read(c, &own, &(read_request){x->table->in, &cmd, consistency_of(c)}, &found);
     for (uint32_t i = 0; r == 0 && i < found->n_partitions; i++)
         take_partition(x, &found->partitions[i], &page);
     if (r == 0)
         r = page_position_advance(at, found, rq->err);
+    if (x->keys_of_current > c->denylist_loader->options.max_keys_per_table)
+        at->inside = false; /* the table's other keys would be ignored too */
     arena_done(&page);
     return r;
 }
@@ -130,7 +133,7 @@ int co_fn denylist_read(coordinator *c, request *rq, denied_keys **ret)
 
 /* ---- loading ---- */
 
-/* Moves the next load forward to this time. */
+/* Schedules a load for this time, unless an earlier one is due. */
 static void schedule_load(coordinator *c, int64_t due_us)
 {
     denylist_loader *l = c->denylist_loader;
@@ -220,7 +223,7 @@ uint64_t denylist_failed_loads(const coordinator *c)
     return c->denylist_loader->failures;
 }
 
-/* A node that has not started loads the table when it does. */
+/* Loads the table now. Before denylist_start there is nothing to do, because that will load it. */
 static reload_outcome co_fn reload_here(coordinator *c)
 {
     const denylist_loader *l = c->denylist_loader;
@@ -265,8 +268,8 @@ reload_outcome *co_fn denylist_reload_all(coordinator *c, request *rq, ring *r)
 
 /* ---- changing ---- */
 
-/* Finds the key's row, which it then writes or deletes. The change is newer than the row, so it
- * also wins over one from a node whose clock is ahead. */
+/* Writes or deletes the key's row. It reads the row first, so that its timestamp exceeds the row's
+ * even if a node whose clock is ahead wrote that. */
 static int co_fn change_row(coordinator *c, request *rq, const table *t, const denied_key *k,
                             bool is_listed)
 {
@@ -283,7 +286,7 @@ static int co_fn change_row(coordinator *c, request *rq, const table *t, const d
     const clustering_slice slice = slice_of_row(changed->clustering, rq->arena);
     cmd.slices = &slice;
     cmd.n_slices = 1;
-    const int r = coordinate_read(c, rq, &(read_request){t->in, &cmd, level_of(c)}, &found);
+    const int r = coordinate_read(c, rq, &(read_request){t->in, &cmd, consistency_of(c)}, &found);
     if (r < 0)
         return r;
     if (!is_listed && !found->live_rows)
@@ -294,11 +297,11 @@ static int co_fn change_row(coordinator *c, request *rq, const table *t, const d
     changed->live.timestamp = is_listed ? now_us : NO_TIMESTAMP;
     if (!is_listed)
         changed->deletion = (deletion){now_us, (int32_t)cmd.now_s};
-    return coordinate_write(c, rq, &(write_request){&list, &t->in, 1, level_of(c)});
+    return coordinate_write(c, rq, &(write_request){&list, &t->in, 1, consistency_of(c)});
 }
 
 /* Refuses a new key that nodes would ignore, or that would displace another. */
-static int co_fn check_room(coordinator *c, request *rq, const table *t, bytes key)
+static int co_fn check_limits(coordinator *c, request *rq, const table *t, bytes key)
 {
     const denylist_options *o = &c->denylist_loader->options;
     denied_keys *list = NULL;
@@ -331,8 +334,8 @@ int co_fn denylist_add(coordinator *c, request *rq, const table *t, bytes key)
         return err_set(rq->err, ERR_INVALID,
                        "The denylist does not apply to the system keyspace %s", t->keyspace);
     if (coordinator_require_release(c, rq, RELEASE_0_8, "Denylisted partitions") < 0)
-        return rq->err->code = ERR_INVALID; /* nodetool would hide the text of the other code */
-    const int r = check_room(c, rq, t, key);
+        return rq->err->code = ERR_INVALID; /* nodetool hides the text of ERR_NOT_SUPPORTED */
+    const int r = check_limits(c, rq, t, key);
     return r < 0 ? r : change_key(c, rq, &(denied_key){t->keyspace, t->name, key}, true);
 }
 

@@ -18,7 +18,7 @@ typedef struct denylist_options {
 
 struct denylist_loader *denylist_loader_new(void); /* free() releases it */
 const denylist_options *denylist_get_options(const coordinator *c);
-/* At any time. A load follows soon. */
+/* May be called before or after denylist_start. It schedules a load. */
 void denylist_set_options(coordinator *c, const denylist_options *o);
 /* Makes the first load, and starts the later ones. Call it once the node knows the ring. */
 void co_fn denylist_start(coordinator *c);
@@ -26,15 +26,15 @@ uint64_t denylist_failed_loads(const coordinator *c);
 
 /* Reads the table up to the limits. The list is sorted, and the caller frees it. */
 int co_fn denylist_read(coordinator *c, request *rq, denied_keys **ret);
-/* These two change only the table. ERR_INVALID: t is a system table, the list is full, or
- * a member runs a release that would ignore the key. */
+/* Adding and removing change only the table; nodes see that at their next load. ERR_INVALID: t is a
+ * system table, the list is full, or a member runs a release that would ignore the key. */
 int co_fn denylist_add(coordinator *c, request *rq, const table *t, bytes key);
 /* ERR_NOT_FOUND: the key is not listed. */
 int co_fn denylist_remove(coordinator *c, request *rq, const denied_key *k);
 
 typedef enum reload_outcome {
     RELOAD_DONE,
-    RELOAD_DISABLED, /* by the node's settings, or its release has no denylist */
+    RELOAD_DISABLED, /* the node's denylist is off, or its release has none */
     RELOAD_FAILED,
     RELOAD_DOWN
 } reload_outcome;

@@ -78,11 +78,6 @@ key_ranges key_ranges_common(key_ranges x, key_ranges y, arena *a)
     return key_ranges_subtract(x, key_ranges_complement(y, a), a);
 }
 
-bool key_ranges_are_all(key_ranges r)
-{
-    return r.n == 1 && r.p[0].from.n == 0 && !r.p[0].to.p;
-}
-
 key_ranges key_ranges_copy(key_ranges r, arena *a)
 {
     key_ranges copy = {r.n ? arena_array(a, key_range, r.n) : NULL, r.n};

@@ -25,7 +25,6 @@ key_ranges key_ranges_subtract(key_ranges r, key_ranges removed, arena *a);
 key_ranges key_ranges_complement(key_ranges r, arena *a);
 key_ranges key_ranges_union(key_ranges x, key_ranges y, arena *a);
 key_ranges key_ranges_common(key_ranges x, key_ranges y, arena *a);
-bool key_ranges_are_all(key_ranges r);              /* the whole ring */
 key_ranges key_ranges_copy(key_ranges r, arena *a); /* with its keys */
 /* The first range that overlaps k, or NULL. Here, a null start is the start of the ring too. */
 const key_range *key_ranges_find(key_ranges r, key_range k);

@@ -349,3 +349,16 @@ int plan_check_write(consistency cl, err_info *err)
                        "You must use conditional updates for serializable writes");
     return 0;
 }
+
+void plan_prefer(const ring *r, const int8_t *merit, uint16_t *order, unsigned n)
+{
+    for (unsigned i = 1; i < n; i++) {
+        const uint16_t moved = order[i];
+        unsigned k = i;
+        for (; k && merit[moved] > 0 && merit[order[k - 1]] < 0 &&
+               !strcmp(r->endpoints[order[k - 1]].dc, r->endpoints[moved].dc);
+             k--)
+            order[k] = order[k - 1];
+        order[k] = moved;
+    }
+}

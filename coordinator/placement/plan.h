@@ -104,3 +104,6 @@ bool plan_set_enough(const replica_plan *p, const replica_set *s, const uint16_t
 /* The live replicas for a read, best first: this node, its data center, the others (not for
  * LOCAL_*). Returns their number. */
 unsigned plan_read_order(const replica_plan *p, uint16_t *out);
+/* Moves each replica of positive merit ahead of those of negative merit that directly precede it in
+ * its data center. `merit` is indexed by endpoint. */
+void plan_prefer(const ring *r, const int8_t *merit, uint16_t *order, unsigned n);

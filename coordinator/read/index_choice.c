@@ -31,18 +31,12 @@ void read_prefer_indexed(coordinator *c, env *e, const replicated_read *q, uint1
                          unsigned n)
 {
     const ring *r = q->plan.ring;
-    for (unsigned i = 1; i < n; i++) {
-        const uint16_t moved = order[i];
-        if (read_lacks_index(&r->endpoints[moved], q->command) ||
-            replica_is_impaired(c, e, r, moved))
-            continue;
-        unsigned k = i;
-        for (; k && read_lacks_index(&r->endpoints[order[k - 1]], q->command) &&
-               !strcmp(r->endpoints[order[k - 1]].dc, r->endpoints[moved].dc);
-             k--)
-            order[k] = order[k - 1];
-        order[k] = moved;
-    }
+    int8_t merit[RING_NODES_MAX];
+    for (const uint16_t *at = order; at < order + n; at++)
+        merit[*at] = (int8_t)(read_lacks_index(&r->endpoints[*at], q->command)
+                                  ? -1
+                                  : !replica_is_impaired(c, e, r, *at));
+    plan_prefer(r, merit, order, n);
 }
 
 /* ---- clauses ---- */

@@ -17,20 +17,13 @@ static replica_set find_other(request *rq, const replica_plan *plan, bytes key)
 
 void pending_prefer_staying(request *rq, const replicated_read *q, uint16_t *order, unsigned n)
 {
-    const endpoint *all = q->plan.ring->endpoints;
     if (!q->command->key.p)
         return;
     const replica_set other = find_other(rq, &q->plan, q->command->key);
-    for (unsigned i = 1; i < n; i++) {
-        uint16_t e = order[i];
-        unsigned k = i;
-        for (; k && replicas_contain(other.list, other.n, e) &&
-               !replicas_contain(other.list, other.n, order[k - 1]) &&
-               strcmp(all[e].dc, all[order[k - 1]].dc) == 0;
-             k--)
-            order[k] = order[k - 1];
-        order[k] = e;
-    }
+    int8_t merit[RING_NODES_MAX];
+    for (unsigned i = 0; i < n; i++)
+        merit[order[i]] = replicas_contain(other.list, other.n, order[i]) ? 1 : -1;
+    plan_prefer(q->plan.ring, merit, order, n);
 }
 
 /* One partition of a result, and the replicas that are known to have it. */

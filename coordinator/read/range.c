@@ -61,10 +61,16 @@ typedef struct range_read {
 
 /* ---- where to begin ---- */
 
+/* The storage key of the partition at which the read resumes; null on its first page. */
+static bytes resume_prefix(const ring *r, const read_command *cmd, arena *a)
+{
+    return cmd->resume_key.p ? key_partition_prefix(r->partitioner, cmd->resume_key, a)
+                             : BYTES_NULL;
+}
+
 unsigned read_first_token(const ring *r, const read_command *cmd, arena *a)
 {
-    bytes start =
-        cmd->resume_key.p ? key_partition_prefix(r->partitioner, cmd->resume_key, a) : BYTES_NULL;
+    bytes start = resume_prefix(r, cmd, a);
     if (!start.p || (cmd->from.p && bytes_cmp(start, cmd->from) < 0))
         start = cmd->from;
     unsigned low = 0, high = r->n_tokens;
@@ -82,8 +88,7 @@ static void range_begin(range_read *x)
 {
     const read_command *c = x->q->command;
     arena *a = x->rq->arena;
-    if (c->resume_key.p)
-        x->resume = key_partition_prefix(x->ring->partitioner, c->resume_key, a);
+    x->resume = resume_prefix(x->ring, c, a);
     x->next = read_first_token(x->ring, c, a);
     x->at = x->next ? ring_bound(x->ring, x->next - 1, a) : BYTES_NULL;
 }

@@ -2,6 +2,7 @@
  */
 #include <strings.h>
 
+#include "base/text.h"
 #include "cql/auth/access.h"
 #include "cql/auth/auth.h"
 
@@ -43,11 +44,6 @@ static bool is_protected(const exec *x, const roles *held)
     return roles_have_superuser(held) && !user_is_superuser(&x->rq) && !auth_is_restoring(x);
 }
 
-static bool has_prefix(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* Whether the identity is meant for an external login, but has a form that none proves. */
 static bool is_misspelled(const char *identity)
 {
@@ -55,8 +51,8 @@ static bool is_misspelled(const char *identity)
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
         const size_t n = strlen(kinds[i]) - 1;
         if (!strncasecmp(identity, kinds[i], n) && (identity[n] == ':' || identity[n] == '='))
-            return !has_prefix(identity, kinds[i]) ||
-                   (has_prefix(identity, "jwt:") && !strchr(identity, '#'));
+            return !text_starts_with(identity, kinds[i]) ||
+                   (text_starts_with(identity, "jwt:") && !strchr(identity, '#'));
     }
     return false;
 }
@@ -82,7 +78,7 @@ static void co_fn warn_if_unusable(exec *x, const ast_identity *ast)
     if (is_misspelled(identity))
         exec_warn(x, "No login has this identity. The forms are ldap:NAME, jwt:ISSUER#SUBJECT and "
                      "cn:NAME, with the prefix in lower case");
-    else if (has_prefix(identity, "ldap:") || has_prefix(identity, "jwt:"))
+    else if (text_starts_with(identity, "ldap:") || text_starts_with(identity, "jwt:"))
         warn_of_password(x, ast->role);
 }
 

@@ -2,7 +2,9 @@
 
 #include "cql/auth/levels.h"
 
-/* Nothing of the level is used after the pause, during which the user's rights may be replaced. */
+/* It tries the bucket before throttle_request does, so that only a throttled request pays for the
+ * limit's name. Nothing of the level is used after the pause, during which the user's rights may be
+ * replaced. */
 int co_fn level_await_rate(throttle how, request *rq, const char **ret_warning)
 {
     const role_level *level = rq->user ? user_level(rq) : NULL;

@@ -231,7 +231,8 @@ static bool can_take_message(const native_connection *c)
     return native_has_room(c) && (!native_parks_writes(c) || native_can_park(c, 0));
 }
 
-/* Whether there is nothing to do until the next header arrives. */
+/* Whether there is nothing to do until the next header arrives. Another round of the loop would
+ * find the same, but a client that sends one request at a time would pay for it each time. */
 static bool is_caught_up(const native_connection *c)
 {
     return !stream_input(c->stream).n && !c->checked &&

@@ -9,6 +9,7 @@
 
 #include "base/map.h"
 #include "base/text.h"
+#include "storage/core/directory.h"
 
 enum { DEPTH_MAX = 8, WORDS_MAX = 6, TABLE_ID_DIGITS = 32, LOG_BYTES_MAX = 16 << 20 };
 static const char data_suffix[] = "-Data.db";
@@ -59,31 +60,18 @@ bool cassandra_is_system(const char *keyspace)
     return keyspace && text_is_among(keyspace, names, sizeof names / sizeof *names);
 }
 
-typedef struct names {
-    arena *arena;
-    uint32_t n;
-    const char **p;
-} names;
-
-static void add_name(void *arg, const char *name)
-{
-    names *all = arg;
-    all->p = arena_grow(all->arena, all->p, all->n, sizeof *all->p);
-    all->p[all->n++] = arena_strdup(all->arena, name);
-}
-
 /* The names in an absolute path. Symbolic links stay: their names are those of tables. */
-static names split_path(const char *path, arena *a)
+static directory_entries split_path(const char *path, arena *a)
 {
     char cwd[PATH_MAX];
     bool relative = path[0] != '/' && getcwd(cwd, sizeof cwd);
-    names parts = {.arena = a};
+    directory_entries parts = {.arena = a};
     for (char *rest = arena_printf(a, "%s/%s", relative ? cwd : "", path); rest;) {
         const char *part = strsep(&rest, "/");
         if (!strcmp(part, ".."))
             parts.n -= parts.n > 0;
         else if (*part && strcmp(part, "."))
-            add_name(&parts, part);
+            *array_add(a, parts.names, parts.n) = arena_strdup(a, part);
     }
     return parts;
 }
@@ -108,19 +96,19 @@ typedef struct search {
 
 static bytes absolute(const char *path, arena *a)
 {
-    names parts = split_path(path, a);
+    directory_entries parts = split_path(path, a);
     const char *joined = "";
     for (uint32_t i = 0; i < parts.n; i++)
-        joined = arena_printf(a, "%s/%s", joined, parts.p[i]);
+        joined = arena_printf(a, "%s/%s", joined, parts.names[i]);
     return bytes_str(joined);
 }
 
 /* How many of the last folders are snapshots/TAG (2) or backups (1). A keyspace or a table may
  * have one of these names, too. */
-static unsigned copy_depth(names folders, const file_name *name)
+static unsigned copy_depth(directory_entries folders, const file_name *name)
 {
-    const char *last = folders.n > 0 ? folders.p[folders.n - 1] : "";
-    const char *above = folders.n > 1 ? folders.p[folders.n - 2] : "";
+    const char *last = folders.n > 0 ? folders.names[folders.n - 1] : "";
+    const char *above = folders.n > 1 ? folders.names[folders.n - 2] : "";
     bool is_table = name->table ? !strcmp(last, name->table) && !strcmp(above, name->keyspace)
                                 : last[without_id(last)] != 0;
     return is_table ? 0 : !strcmp(above, "snapshots") ? 2 : !strcmp(last, "backups");
@@ -131,16 +119,16 @@ static bool locate(search *s, const char *folder, unsigned depth, const file_nam
                    cassandra_file *ret)
 {
     arena *a = s->arena;
-    names folders = split_path(folder, a);
+    directory_entries folders = split_path(folder, a);
     unsigned copy = copy_depth(folders, name);
-    *ret =
-        (cassandra_file){.folder = folder, .snapshot = copy == 2 ? folders.p[folders.n - 1] : NULL};
+    *ret = (cassandra_file){.folder = folder,
+                            .snapshot = copy == 2 ? folders.names[folders.n - 1] : NULL};
     if (name->table) {
         ret->keyspace = arena_strdup(a, name->keyspace);
         ret->table = arena_strdup(a, name->table);
     } else if (folders.n >= copy + 2) {
-        const char *table = folders.p[folders.n - copy - 1];
-        ret->keyspace = folders.p[folders.n - copy - 2];
+        const char *table = folders.names[folders.n - copy - 1];
+        ret->keyspace = folders.names[folders.n - copy - 2];
         ret->table = arena_str(a, bytes_of(table, without_id(table)));
     }
     return s->snapshot ? ret->snapshot && !strcmp(ret->snapshot, s->snapshot)
@@ -219,15 +207,16 @@ static bool is_plain_file(env *e, const char *path)
 
 static int search_folder(search *s, const char *folder, unsigned depth)
 {
-    names all = {.arena = s->arena};
+    directory_entries all;
     map skipped = {.arena = s->arena};
-    int r = env_list(s->env, folder, add_name, &all, s->err);
+    int r = directory_read(s->env, folder, s->arena, &all, s->err);
     add_folder(s, folder, depth);
     for (uint32_t i = 0; i < all.n && r == 0; i++)
-        if (strstr(all.p[i], "_txn_") && ends_with(all.p[i], ".log"))
-            r = read_transaction(s, arena_printf(s->arena, "%s/%s", folder, all.p[i]), &skipped);
+        if (strstr(all.names[i], "_txn_") && ends_with(all.names[i], ".log"))
+            r = read_transaction(s, arena_printf(s->arena, "%s/%s", folder, all.names[i]),
+                                 &skipped);
     for (uint32_t i = 0; i < all.n && r == 0; i++) {
-        const char *name = all.p[i];
+        const char *name = all.names[i];
         if (name[0] == '.' || !strcmp(name, "lost+found") || map_get(&skipped, bytes_str(name)))
             continue;
         const char *path = arena_printf(s->arena, "%s/%s", folder, name);

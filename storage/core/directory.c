@@ -20,3 +20,15 @@ int directory_make(env *e, const char *path, err_info *err)
     env_sync_dir(e, above, NULL); /* it may have been made by a run that was cut short */
     return 0;
 }
+
+static void add_entry(void *arg, const char *name)
+{
+    directory_entries *all = arg;
+    *array_add(all->arena, all->names, all->n) = arena_strdup(all->arena, name);
+}
+
+int directory_read(env *e, const char *path, arena *a, directory_entries *ret, err_info *err)
+{
+    *ret = (directory_entries){a};
+    return env_list(e, path, add_entry, ret, err);
+}

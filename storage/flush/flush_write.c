@@ -178,7 +178,7 @@ static int next_shard(flush_write *x, new_file *f, err_info *err)
 
 static int flush_entries(flush_write *x, new_file *f, err_info *err)
 {
-    size_t rows = 0, all = memtable_rows(x->memtable), since = 0;
+    size_t rows = 0, all = memtable_count(x->memtable).rows, since = 0;
     int r = 0;
     arena walk, room;
     flush_partition partition = {0};

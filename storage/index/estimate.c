@@ -85,7 +85,7 @@ static bool count_in_memtable(const comparison *c, counter *k, memtable *m)
     const bytes end = end_of(c, x);
     k->stripe = MAX(k->stripe, stripe_number(m, x->q.start));
     if (x->q.terms.match == TERM_ANY || x->q.terms.accepts || !count_batch(c, k, m)) {
-        k->estimate->candidates += guess_of(x, memtable_rows(m));
+        k->estimate->candidates += guess_of(x, memtable_count(m).rows);
         return true;
     }
     k->stripe += !k->last;
@@ -95,7 +95,8 @@ static bool count_in_memtable(const comparison *c, counter *k, memtable *m)
 
 /* ---- SSTables ---- */
 
-/* Finds the places from the lookup's start to `end`. */
+/* Finds the places from the lookup's start to `end`. A file source narrows its places at each seek
+ * instead, but opening one would cost more than an estimate may. */
 static int co_fn find_places(lookup *x, sstable *of, bytes end, place_range *ret)
 {
     const sstable_stats *st = sstable_get_stats(of);
@@ -187,8 +188,9 @@ static uint64_t average_partition_rows(const table_version *v)
 {
     uint64_t entries = 0, partitions = 0;
     for (unsigned i = 0; i < v->n_memtables; i++) {
-        entries += memtable_rows(v->memtables[i]);
-        partitions += memtable_count_partitions(v->memtables[i]);
+        const memtable_counts n = memtable_count(v->memtables[i]);
+        entries += n.rows;
+        partitions += n.partitions;
     }
     for (unsigned i = 0; i < v->n_sstables; i++) {
         entries += sstable_get_stats(v->sstables[i])->entries;

@@ -105,7 +105,9 @@ static int co_fn test_file(intersection *x, tested_file *f, bytes key, const fil
         return 0;
     if (!f->source)
         f->source = file_source_new(&x->x, f->of);
-    return f->source ? file_source_test(f->source, key, found_by, x->reached.n == 1) : SOURCE_ENDED;
+    const bool may_be_overwritten = found_by && x->reached.n > 1;
+    return f->source ? file_source_test(f->source, key, found_by, may_be_overwritten)
+                     : SOURCE_ENDED;
 }
 
 static int co_fn test_files(intersection *x, bytes key, const file_source *found_by)

@@ -80,9 +80,10 @@ found_row file_source_found(const file_source *s); /* see index_cursor_found */
 const sstable *file_source_sstable(const file_source *s);
 /* For a source that is never sought: returns 1 if the row with this key may be a candidate, 0 if it
  * is none, and SOURCE_ENDED if no later row is either. Keys must not decrease. `found_by` is NULL,
- * or a source of another search whose candidate this row is. `is_alone`: no other SSTable has
- * candidates here. */
-int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by, bool is_alone);
+ * or a source of another search whose candidate this row is. `may_be_overwritten`: another
+ * SSTable may have a newer version of it. */
+int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by,
+                           bool may_be_overwritten);
 /* Makes the next seek pass over the candidates before the key `until` (null: all) that `tested`
  * lacks. That is a source of the same SSTable, or NULL for one without candidates. Returns the
  * number of steps taken. */

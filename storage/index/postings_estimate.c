@@ -26,8 +26,7 @@ typedef struct list_walk {
 
 static double offset_of(const list_walk *w)
 {
-    const uint64_t place = sstable_iter_place(w->it);
-    return (double)(place >> 32) * BLOCK_BYTES + MIN((uint32_t)place, BLOCK_BYTES);
+    return sstable_place_offset(sstable_iter_place(w->it), BLOCK_BYTES);
 }
 
 /* The term of the chunk at the iterator; null if that is not at level 0 of the segment. */
@@ -47,7 +46,8 @@ static int co_fn seek_key(list_walk *w)
 }
 
 /* Seeks the first list whose term is not less than the bound, which is null for the end of the
- * level. A bound may be a term followed by further bytes, and then lies inside that term's list. */
+ * level. A bound may be a term followed by further bytes, and then lies inside that term's list.
+ * Unlike next_list (postings.c), it seeks at once, because it has no position to advance from. */
 static int co_fn seek_bound(list_walk *w, bytes bound)
 {
     terms_key_begin(&w->key, w->segment, bound.p ? 0 : 1, bound);

@@ -5,7 +5,9 @@
 #include <sys/param.h>
 
 #include "base/alloc.h"
+#include "storage/sstable/sstable.h"
 
+/* The map of values has no arena, and so no seed. VALUES_MAX bounds the cost of colliding ones. */
 enum { VALUES_MAX = 16384, RANGES_MAX = 16, RUNS_MAX = 1024 /* of a search */ };
 enum { BLOCK_BYTES = 4096 }; /* of rows, about */
 
@@ -177,20 +179,16 @@ place_range stale_runs_find(stale_runs *s, const index_lookup *q, uint64_t place
     return found;
 }
 
-static double offset_of(uint64_t place)
-{
-    return (double)(place >> 32) * BLOCK_BYTES + MIN((uint32_t)place, BLOCK_BYTES);
-}
-
 static double measure_runs(const stale_search *t, place_range places, int64_t now_s)
 {
     double sum = 0;
     for (const stale_run *r = t->runs.p + find_run(t, places.first);
          r < t->runs.p + t->runs.n && r->places.first <= places.last; r++)
         if (r->since_s <= now_s)
-            sum += offset_of(MIN(r->places.last, places.last)) -
-                   offset_of(MAX(r->places.first, places.first));
-    return sum / (offset_of(places.last) - offset_of(places.first) + 1);
+            sum += sstable_place_offset(MIN(r->places.last, places.last), BLOCK_BYTES) -
+                   sstable_place_offset(MAX(r->places.first, places.first), BLOCK_BYTES);
+    return sum / (sstable_place_offset(places.last, BLOCK_BYTES) -
+                  sstable_place_offset(places.first, BLOCK_BYTES) + 1);
 }
 
 double stale_runs_measure(stale_runs *s, const index_lookup *q, place_range places)

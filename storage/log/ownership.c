@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/alloc.h"
-#include "base/vec.h"
+#include "base/text.h"
 #include "storage/core/directory.h"
 
 #define KEPT_PREFIX "kept-"
@@ -13,11 +13,6 @@
 static const directory_id UNNAMED = {"unnamed"};
 
 /* ---- ids ---- */
-
-static bool begins_with(const char *name, const char *prefix)
-{
-    return strncmp(name, prefix, strlen(prefix)) == 0;
-}
 
 static char *id_path(const char *dir, const char *prefix, const directory_id *id)
 {
@@ -38,7 +33,7 @@ typedef struct id_search {
 static void note_id(void *arg, const char *name)
 {
     const id_search *x = arg;
-    if (!begins_with(name, x->prefix))
+    if (!text_starts_with(name, x->prefix))
         return;
     const char *id = name + strlen(x->prefix);
     if (strlen(id) < sizeof x->found->text && strcmp(id, x->found->text) > 0)
@@ -69,22 +64,28 @@ static int write_id(env *e, const char *dir, const char *prefix, const directory
 
 /* ---- moving a log ---- */
 
-typedef vec(char *) names;
-
-static void note_log_file(void *arg, const char *name)
+/* Lists the files of the log in a directory. */
+static int list_log(env *e, const char *dir, arena *a, directory_entries *ret, err_info *err)
 {
-    if (begins_with(name, "CommitLog-") || begins_with(name, "Buffer-") ||
-        strcmp(name, "RESTORED") == 0 || strcmp(name, "DAMAGED") == 0 ||
-        strcmp(name, "UPLOADED") == 0)
-        vec_push((names *)arg, xstrdup(name));
+    const int r = directory_read(e, dir, a, ret, err);
+    unsigned n = 0;
+    for (unsigned i = 0; i < ret->n; i++) {
+        const char *name = ret->names[i];
+        if (text_starts_with(name, "CommitLog-") || text_starts_with(name, "Buffer-") ||
+            !strcmp(name, "RESTORED") || !strcmp(name, "DAMAGED") || !strcmp(name, "UPLOADED"))
+            ret->names[n++] = name;
+    }
+    ret->n = n;
+    return r;
 }
 
-static int move_files(env *e, const names *all, const char *from, const char *to, err_info *err)
+static int move_files(env *e, const directory_entries *all, const char *from, const char *to,
+                      err_info *err)
 {
     int r = directory_make(e, to, err);
-    for (size_t i = 0; i < all->n && r == 0; i++) {
-        autofree char *old = xprintf("%s/%s", from, all->p[i]);
-        autofree char *new = xprintf("%s/%s", to, all->p[i]);
+    for (unsigned i = 0; i < all->n && r == 0; i++) {
+        autofree char *old = xprintf("%s/%s", from, all->names[i]);
+        autofree char *new = xprintf("%s/%s", to, all->names[i]);
         r = env_rename(e, old, new, err);
     }
     if (r == 0)
@@ -92,23 +93,17 @@ static int move_files(env *e, const names *all, const char *from, const char *to
     return r < 0 ? r : env_sync_dir(e, from, err);
 }
 
-static void names_done(names *all)
-{
-    for (size_t i = 0; i < all->n; i++)
-        free(all->p[i]);
-    vec_done(all);
-}
-
 /* Moves the files of a log to another directory. Returns their number. */
 static int move_log(env *e, const char *from, const char *to, err_info *err)
 {
-    names all = {0};
-    int r = env_exists(e, from) ? env_list(e, from, note_log_file, &all, err) : 0;
-    const int n = (int)all.n;
-    if (r == 0 && n)
+    arena a;
+    directory_entries all = {0};
+    arena_init(&a, 1024);
+    int r = env_exists(e, from) ? list_log(e, from, &a, &all, err) : 0;
+    if (r == 0 && all.n)
         r = move_files(e, &all, from, to, err);
-    names_done(&all);
-    return r < 0 ? r : n;
+    arena_done(&a);
+    return r < 0 ? r : (int)all.n;
 }
 
 static char *kept_path(const char *log_dir, const directory_id *owner)
@@ -161,7 +156,7 @@ typedef struct kept_logs {
 static void warn_of_kept_log(void *arg, const char *name)
 {
     const kept_logs *x = arg;
-    if (begins_with(name, KEPT_PREFIX))
+    if (text_starts_with(name, KEPT_PREFIX))
         log_warn(x->env->log,
                  "The commit log in %s/%s was written with another data directory than %s, so it "
                  "is kept and not replayed. If the data disk is not mounted, stop this node, mount "
@@ -202,11 +197,12 @@ int ownership_claim_log(env *e, const storage_options *o, directory_id *ret_disp
 static void disown_if_empty(env *e, const char *log_dir, const directory_id *owner)
 {
     autofree char *path = id_path(log_dir, LOG_OWNER_PREFIX, owner);
-    names all = {0};
-    if (env_list(e, log_dir, note_log_file, &all, NULL) == 0 && !all.n &&
-        env_sync_dir(e, log_dir, NULL) == 0)
+    arena a;
+    directory_entries all;
+    arena_init(&a, 1024);
+    if (list_log(e, log_dir, &a, &all, NULL) == 0 && !all.n && env_sync_dir(e, log_dir, NULL) == 0)
         env_unlink(e, path, NULL);
-    names_done(&all);
+    arena_done(&a);
 }
 
 void ownership_release_log(env *e, const storage_options *o, const directory_id *displaced)

@@ -60,23 +60,13 @@ bool memtable_is_empty(const memtable *m)
     return atomic_load_explicit(&m->bytes, memory_order_acquire) == 0;
 }
 
-size_t memtable_rows(memtable *m)
+memtable_counts memtable_count(memtable *m)
 {
-    size_t n = 0;
+    memtable_counts n = {0};
     for (unsigned i = 0; i < m->n_stripes; i++) {
         pthread_mutex_lock(&m->stripes[i].lock);
-        n += m->stripes[i].entries;
-        pthread_mutex_unlock(&m->stripes[i].lock);
-    }
-    return n;
-}
-
-size_t memtable_count_partitions(memtable *m)
-{
-    size_t n = 0;
-    for (unsigned i = 0; i < m->n_stripes; i++) {
-        pthread_mutex_lock(&m->stripes[i].lock);
-        n += m->stripes[i].n_partitions;
+        n.rows += m->stripes[i].entries;
+        n.partitions += m->stripes[i].n_partitions;
         pthread_mutex_unlock(&m->stripes[i].lock);
     }
     return n;

@@ -79,8 +79,10 @@ memtable *memtable_new(unsigned n_stripes, unsigned n_streams, memtable_budget *
 memtable *memtable_ref(memtable *m);
 memtable *memtable_unref(memtable *m); /* NULL is fine; returns NULL */
 bool memtable_is_empty(const memtable *m);
-size_t memtable_rows(memtable *m);
-size_t memtable_count_partitions(memtable *m);
+typedef struct memtable_counts {
+    size_t rows, partitions;
+} memtable_counts;
+memtable_counts memtable_count(memtable *m);
 /* The least timestamp of what was put in, shadowed or not; INT64_MAX: nothing. Never greater than
  * that of anything a reader has seen in it. */
 int64_t memtable_min_timestamp(const memtable *m);

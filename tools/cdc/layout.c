@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/hex.h"
+#include "base/text.h"
 #include "base/vec.h"
 #include "model/cdc/log_table.h"
 #include "model/type/json_write.h"
@@ -28,11 +29,6 @@ typedef struct schema_reader {
     buf key_types; /* the same for the key columns */
     uint32_t history;
 } schema_reader;
-
-static bool begins_with(const char *text, const char *prefix)
-{
-    return text && strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 static uint32_t hash_values(uint32_t hash, const bytes *values, size_t n)
 {
@@ -60,7 +56,7 @@ static void take_base_column(schema_reader *to, const bytes *v)
     c->is_static = bytes_eq_str(v[KIND], "static");
     c->is_descending = bytes_eq_str(v[ORDER], "desc");
     c->position = (int)number_of(v[POSITION]);
-    c->is_list = begins_with(arena_str(to->arena, v[TYPE]), "list<");
+    c->is_list = text_starts_with(arena_str(to->arena, v[TYPE]), "list<");
     map_put(&to->base, arena_copy(to->arena, v[NAME]), c);
     buf_bytes(&to->types, v[TYPE]);
     buf_u8(&to->types, ' ');
@@ -78,7 +74,7 @@ static void take_log_column(schema_reader *to, const bytes *v)
     layout *l = &to->found;
     const char *name = arena_str(to->arena, v[NAME]);
     map_put(&to->log_types, bytes_str(name), arena_str(to->arena, v[TYPE]));
-    if (begins_with(name, "cdc$"))
+    if (text_starts_with(name, "cdc$"))
         return;
     l->columns = arena_grow(to->arena, l->columns, l->n, sizeof *l->columns);
     l->columns[l->n++].name = name;
@@ -113,7 +109,8 @@ static layout_column describe(const schema_reader *x, const char *name, bool has
     c.label = buf_finish(&label, x->arena);
     c.is_key = !log_type(x, DELETED, name);
     /* A boolean of that name is the deletion flag of a column elements_X. */
-    c.has_elements = begins_with(log_type(x, DELETED_ELEMENTS, name), "frozen<");
+    const char *elements = log_type(x, DELETED_ELEMENTS, name);
+    c.has_elements = elements && text_starts_with(elements, "frozen<");
     c.is_list &= c.has_elements;
     c.is_undeclared = has_undeclared && !c.in_partition_key && !c.is_static;
     return c;

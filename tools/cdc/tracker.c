@@ -29,19 +29,23 @@ static int64_t *logged_in(tracker *t, const page_row *r, unsigned slot)
     return &t->logged[stream_index(page_row_own(r, LOG_STREAM))][slot % STREAM_SLOTS];
 }
 
+/* Raises a timestamp of a slot, and that of the slot's group. */
+static void raise_slot(tracker *t, unsigned slot, int64_t *kept, int64_t timestamp)
+{
+    raise_to(kept, timestamp);
+    raise_to(&t->ahead[slot / GROUP_SLOTS], timestamp);
+}
+
 void tracker_note(tracker *t, const page_row *r, int64_t timestamp)
 {
     unsigned slot = slot_of(t, r);
-    raise_to(&t->newest[slot], timestamp);
-    raise_to(&t->ahead[slot / GROUP_SLOTS], timestamp);
+    raise_slot(t, slot, &t->newest[slot], timestamp);
 }
 
 static void note_change(tracker *t, const page_row *r)
 {
-    const int64_t timestamp = number_of(page_row_own(r, LOG_TIMESTAMP));
     const unsigned slot = slot_of(t, r);
-    raise_to(logged_in(t, r, slot), timestamp);
-    raise_to(&t->ahead[slot / GROUP_SLOTS], timestamp);
+    raise_slot(t, slot, logged_in(t, r, slot), number_of(page_row_own(r, LOG_TIMESTAMP)));
 }
 
 void tracker_resume(tracker *t, const checkpoint *at)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/version.h"
+#include "storage/core/directory.h"
 #include "tools/sstable/tool.h"
 
 static void append(tool *t, tool_args *to, const char *text)
@@ -61,20 +62,6 @@ int tool_options(tool *t, int argc, char **argv, const tool_option *options, siz
 
 /* ---- directories ---- */
 
-typedef struct listing {
-    tool *tool;
-    const char *directory;
-    bool (*wanted)(const char *name);
-    tool_args *into;
-} listing;
-
-static void take_name(void *arg, const char *name)
-{
-    listing *l = arg;
-    if (l->wanted(name))
-        append(l->tool, l->into, arena_printf(&l->tool->arena, "%s/%s", l->directory, name));
-}
-
 /* They differ in a number alone. */
 static int by_number(const void *p, const void *q)
 {
@@ -85,10 +72,15 @@ static int by_number(const void *p, const void *q)
 
 void tool_expand(tool *t, const char *path, bool (*wanted)(const char *name), tool_args *ret)
 {
-    listing l = {t, path, wanted, ret};
+    directory_entries all;
     size_t before = ret->n;
-    if (env_list(t->env, path, take_name, &l, NULL) < 0)
+    if (directory_read(t->env, path, &t->arena, &all, NULL) < 0) {
         append(t, ret, path);
-    else if (ret->n > before)
+        return;
+    }
+    for (unsigned i = 0; i < all.n; i++)
+        if (wanted(all.names[i]))
+            append(t, ret, arena_printf(&t->arena, "%s/%s", path, all.names[i]));
+    if (ret->n > before)
         qsort(ret->p + before, ret->n - before, sizeof *ret->p, by_number);
 }

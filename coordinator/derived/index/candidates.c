@@ -21,23 +21,28 @@ static void encode_key(const candidates *x, bytes partition_key, uint8_t part, b
     buf_bytes(out, rest);
 }
 
+/* Advances to a storage key, and frees it. */
+static void jump_to(candidates *x, buf *key)
+{
+    advance_to(x, buf_view(key));
+    buf_done(key);
+    x->jumps++;
+}
+
 /* Advances to a key in a part of a partition. */
 static void advance_in(candidates *x, bytes partition_key, uint8_t part, bytes rest)
 {
     buf key = {0};
     encode_key(x, partition_key, part, rest, &key);
-    advance_to(x, buf_view(&key));
-    buf_done(&key);
-    x->jumps++;
+    jump_to(x, &key);
 }
 
 void candidates_skip_through(candidates *x, index_position row)
 {
-    buf after = {0};
-    buf_bytes(&after, row.clustering);
-    buf_u8(&after, 0);
-    advance_in(x, row.key, PART_ROW, buf_view(&after));
-    buf_done(&after);
+    buf key = {0};
+    encode_key(x, row.key, PART_ROW, row.clustering, &key);
+    buf_u8(&key, 0); /* the least key that is greater */
+    jump_to(x, &key);
 }
 
 void candidates_skip_partition(candidates *x, bytes key)

@@ -130,8 +130,8 @@ static int co_fn read_in_lanes(rows_read *x)
     return lanes_end(x);
 }
 
-/* The worker's clock advances only between loop iterations, so it shows whether a read has waited.
- */
+/* Unlike lane_read, it works alone, so it needs no atomics and keeps the reader's cursors. The
+ * worker's clock advances only between loop iterations, so it shows whether a read has waited. */
 static int co_fn read_until_wait(rows_read *x, index_reader *by)
 {
     request *rq = x->rq;

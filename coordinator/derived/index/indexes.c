@@ -85,7 +85,10 @@ int co_fn indexes_read(coordinator *c, request *rq, const read_command *cmd, rea
     int r = index_plan_make(&plan, &(index_query){c, rq, cmd, schema_table_by_id(s, &cmd->table)});
     if (r == 0)
         r = index_scan_run(&plan, ret);
-    if (r == ERR_UNAVAILABLE) /* it is a failure of this replica, and another may answer */
+    /* Too many queries wait for this replica's index. Storage keeps ERR_IO for the disk, but that
+     * is the code by which coordinators of all releases ask another replica. A client would take
+     * ERR_UNAVAILABLE for a lack of live replicas. */
+    if (r == ERR_UNAVAILABLE)
         r = rq->err->code = ERR_IO;
     index_plan_done(&plan);
     schema_unref(s);

@@ -276,7 +276,8 @@ static void co_fn remove_batchlog_entry(view_write *x, request *rq, const batchl
 
 /* Until when the replicas that have not answered are awaited; 0: they are not. One that has just
  * failed to answer in time is not. One that did so recently gets only a moment, because a stalling
- * disk completes the last writes before its next stall quickly. */
+ * disk completes the last writes before its next stall quickly. One that refuses writes has the
+ * greatest lag only so that it is chosen last: it does answer, and is awaited. */
 static int64_t find_end_of_wait(const gather *g)
 {
     const proximity *p = current_proximity(g->c, g->env);

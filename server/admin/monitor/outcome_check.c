@@ -1,6 +1,7 @@
 /* outcome_check.c: this node's failed requests, corrupt files, and work that does not advance. */
 #include <stdio.h>
 
+#include "base/text.h"
 #include "base/unicode.h"
 #include "coordinator/backlog.h"
 #include "coordinator/cluster/leases.h"
@@ -199,20 +200,18 @@ static void check_ranges(admin_request *q, buf *out)
 static symptom describe_losses(admin_request *q, const keyspace *ks)
 {
     const table_list tables = keyspace_tables(request_schema(q), ks);
-    symptom s = {SYMPTOM_LOST, .key = bytes_str(ks->name), .text = ""};
+    symptom s = {SYMPTOM_LOST, .key = bytes_str(ks->name)};
+    name_list names = {&q->arena, LOST_TABLES_NAMED};
     for (unsigned i = 0; i < tables.n; i++) {
         const int64_t time_ms = losses_find_ms(q->node->coordinator, &tables.p[i]->id);
         if (!time_ms)
             continue;
         if (!s.lost.tables || (uint64_t)time_ms / 1000 < s.lost.time_s)
             s.lost.time_s = (uint64_t)time_ms / 1000;
-        if (s.lost.tables++ < LOST_TABLES_NAMED)
-            s.text =
-                arena_printf(&q->arena, "%s%s%s", s.text, *s.text ? ", " : "", tables.p[i]->name);
+        s.lost.tables++;
+        name_list_add(&names, tables.p[i]->name);
     }
-    if (s.lost.tables > LOST_TABLES_NAMED)
-        s.text = arena_printf(&q->arena, "%s and %u more", s.text,
-                              (unsigned)s.lost.tables - LOST_TABLES_NAMED);
+    s.text = names.n ? name_list_text(&names) : "";
     return s;
 }
 

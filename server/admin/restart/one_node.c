@@ -123,10 +123,11 @@ static int co_fn check_cluster(admin_request *q)
     unsigned n;
     const char **addresses = restart_list_nodes(q, &n);
     const char *self = addresses[n - 1];
-    int r = readiness_is_fetching(q->node) ? 0 : check_node(q, self, true);
-    for (unsigned i = 0; i < n && r == 0; i++)
-        r = check_node(q, addresses[i], addresses[i] == self);
-    return r;
+    const bool is_self_last = readiness_is_fetching(q->node);
+    int r = is_self_last ? 0 : check_node(q, self, true);
+    for (unsigned i = 0; i < n - 1 && r == 0; i++)
+        r = check_node(q, addresses[i], false);
+    return r == 0 && is_self_last ? check_node(q, self, true) : r;
 }
 
 /* The cluster already does without such a node, so it may restart at any time. */

@@ -42,8 +42,21 @@ typedef struct offloaded {
     int result;
 } offloaded;
 
-/* A task may last as long as the node, so each function gets the present keys. */
 static void run_offloaded(void *arg)
+{
+    offloaded *o = arg;
+    o->result = o->fn(o->task, o->arg);
+}
+
+int co_fn task_run_locally(backup_task *t, task_fn *fn, void *arg)
+{
+    offloaded o = {t, fn, arg};
+    env_offload(t->node->home, POOL_STREAM, run_offloaded, &o);
+    return o.result;
+}
+
+/* A task may last as long as the node, so each function gets the present keys. */
+static void run_with_destination(void *arg)
 {
     offloaded *o = arg;
     backup_task *t = o->task;
@@ -54,7 +67,7 @@ static void run_offloaded(void *arg)
         o->result = destination_open(t->node->home, t->node->config, t->node->bucket_credentials,
                                      &t->effort->stop, &t->destination, &t->err);
     if (o->result == 0)
-        o->result = o->fn(t, o->arg);
+        run_offloaded(o);
 }
 
 int co_fn task_run(backup_task *t, task_fn *fn, void *arg)
@@ -62,7 +75,7 @@ int co_fn task_run(backup_task *t, task_fn *fn, void *arg)
     offloaded o = {t, fn, arg};
     t->ring = ring_ref(t->node->ring);
     t->cluster = t->node->cluster_id;
-    env_offload(t->node->home, POOL_BACKUP, run_offloaded, &o);
+    env_offload(t->node->home, POOL_BACKUP, run_with_destination, &o);
     t->ring = ring_unref(t->ring);
     return o.result;
 }

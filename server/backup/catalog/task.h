@@ -25,6 +25,8 @@ void task_done(backup_task *t);
 /* Runs a blocking function on a pool thread. */
 typedef int task_fn(backup_task *t, void *arg);
 int co_fn task_run(backup_task *t, task_fn *fn, void *arg);
+/* The same for local files. It neither opens the destination nor queues behind its transfers. */
+int co_fn task_run_locally(backup_task *t, task_fn *fn, void *arg);
 /* Like task_run, but calls fn for each i below n, a few at a time, until the first error. Each call
  * gets a lane: a separate task whose arena is reset after the call. */
 typedef int task_item_fn(backup_task *lane, void *arg, size_t i);

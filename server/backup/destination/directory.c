@@ -144,18 +144,6 @@ static int directory_get(driver *d, const char *name, uint64_t offset, const obj
 
 /* ---- listing ---- */
 
-static void add_entry(void *arg, const char *name)
-{
-    directory_entries *all = arg;
-    *array_add(all->arena, all->names, all->n) = arena_strdup(all->arena, name);
-}
-
-int directory_read(env *e, const char *path, arena *a, directory_entries *ret, err_info *err)
-{
-    *ret = (directory_entries){a};
-    return env_list(e, path, add_entry, ret, err);
-}
-
 static int list_file(driver *d, const char *name, arena *a, object_listing *to, err_info *err)
 {
     autofree char *path = path_of(d, name);

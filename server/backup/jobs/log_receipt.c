@@ -69,7 +69,7 @@ static int co_fn save_since(node *n, int64_t since_ms, bytes saved, err_info *er
 int64_t co_fn log_receipt_start(node *n)
 {
     const config *c = n->config;
-    int64_t since_ms = n->first_start_us >= n->info.started_us ? 0 : n->info.started_us / 1000;
+    int64_t since_ms = node_is_first_start(n) ? 0 : n->info.started_us / 1000;
     err_info why = {0};
     bytes saved = BYTES_NULL;
     arena a;

@@ -42,33 +42,12 @@ static int write_record(backup_task *t, void *record)
     return env_write_file(t->node->home, staging_path(t, "unfinished"), *(bytes *)record, &t->err);
 }
 
-typedef struct file_work {
-    backup_task *task;
-    task_fn *fn;
-    void *arg;
-    int result;
-} file_work;
-
-static void do_file_work(void *arg)
-{
-    file_work *w = arg;
-    w->result = w->fn(w->task, w->arg);
-}
-
-/* Unlike task_run, it does not depend on the destination. */
-static int co_fn run_locally(backup_task *t, task_fn *fn, void *arg)
-{
-    file_work w = {t, fn, arg};
-    env_offload(t->node->home, POOL_STREAM, do_file_work, &w);
-    return w.result;
-}
-
 void co_fn unfinished_load(node *n)
 {
     backup_task t;
     bytes record;
     task_init(&t, n, NULL);
-    const int r = run_locally(&t, read_record, &record);
+    const int r = task_run_locally(&t, read_record, &record);
     if (r == 0)
         remember(n, record);
     else if (r != ERR_NOT_FOUND)
@@ -82,7 +61,7 @@ static int co_fn store(backup_task *t, const restore_order *o, bytes closed)
     buf_vbytes(&out, bytes_str(o->command));
     buf_bytes(&out, closed);
     bytes record = buf_finish(&out, &t->arena);
-    const int r = run_locally(t, write_record, &record);
+    const int r = task_run_locally(t, write_record, &record);
     if (r == 0)
         remember(t->node, record);
     return r;
@@ -184,7 +163,7 @@ int co_fn unfinished_remove(backup_task *t)
 {
     unfinished *u = t->node->backups->unfinished;
     co_lock(t->node->home, &u->removal);
-    const int r = run_locally(t, remove_files, NULL);
+    const int r = task_run_locally(t, remove_files, NULL);
     if (r == 0)
         u->record.n = 0;
     co_unlock(t->node->home, &u->removal);

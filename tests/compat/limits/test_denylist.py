@@ -216,10 +216,12 @@ def test_limits(node, c):
     denylist(node, 'reload')
     assert [bool(refusal(c, f'SELECT * FROM free WHERE k = {k}')) for k in (1000, 2099, 2100)] == [True, True, False]
     assert 'Further keys are ignored' in denylist(node, 'list') and 'some of its keys are ignored' in node.log()
+    change(node, max_keys_per_table=2)  # a load skips the rest of `free`, but none of the other four tables
+    eventually(lambda: metrics(node)['ilion_denylist_keys'] == 2 + 4)
     change(node, max_keys_total=3)
     eventually(lambda: metrics(node)['ilion_denylist_keys'] == 3)
     c.ask("DELETE FROM system_distributed.partition_denylist WHERE ks_name = 'd' AND table_name = 'free'")
-    change(node, max_keys_total=10000)
+    change(node, max_keys_per_table=1000, max_keys_total=10000)
     denylist(node, 'reload')
 
 

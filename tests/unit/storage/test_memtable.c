@@ -150,7 +150,7 @@ static void walks_from_anywhere(void **state)
         for (uint32_t i = 0; i < ROWS; i++)
             keys[i] = put_numbered_row(&t, (uint32_t)(random_next(&r) % (i % 2 ? 5 : 600)), i, &a);
         qsort(keys, ROWS, sizeof *keys, by_bytes);
-        check(memtable_rows(t.m) == ROWS);
+        check(memtable_count(t.m).rows == ROWS);
         memtable_iter *it = memtable_iter_new(t.m, &a);
         for (int i = 0; i < 600; i++) {
             bytes from = keys[random_next(&r) % ROWS];
@@ -281,7 +281,7 @@ static void newer_ranges_take_the_place_of_older(void **state)
               1);
         check(got[0].deletion.timestamp == i);
     }
-    check(memtable_rows(t.m) == 1);
+    check(memtable_count(t.m).rows == 1);
     buf_done(&prefix);
     table_done(&t);
     arena_done(&a);

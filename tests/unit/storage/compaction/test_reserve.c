@@ -153,17 +153,18 @@ static void freed_memory_does_not_count_as_disk_space(void **state)
     run_with_reserve(write_after_a_memtable_is_freed);
 }
 
+static mutation small_write(void)
+{
+    static row r;
+    r = (row){.clustering = CLUSTERING_EMPTY, .live.timestamp = 1, .deletion = DELETION_NONE};
+    return (mutation){
+        .table = TABLE, .key = bytes_str("k"), .deletion = DELETION_NONE, .n_rows = 1, .rows = &r};
+}
+
 static void write_inside_the_reserve(dense_node *n)
 {
     err_info e = {0};
-    row r = {.clustering = CLUSTERING_EMPTY, .live = LIVENESS_NONE, .deletion = DELETION_NONE};
-    r.live.timestamp = 1;
-    const mutation m = {.table = TABLE,
-                        .key = bytes_str("k"),
-                        .deletion = DELETION_NONE,
-                        .n_rows = 1,
-                        .rows = &r},
-                   *list = &m;
+    const mutation m = small_write(), *list = &m;
     dense_fill(n, 0, KEYS);
     set_free_space(n, (uint64_t)2 * MIB);
     env_sleep_us(n->e, SECOND_US);
@@ -182,13 +183,7 @@ static void even_a_small_write_is_refused_inside_the_reserve(void **state)
 static void admit_a_write_again(dense_node *n)
 {
     err_info e = {0};
-    row r = {.clustering = CLUSTERING_EMPTY, .live.timestamp = 1, .deletion = DELETION_NONE};
-    const mutation m = {.table = TABLE,
-                        .key = bytes_str("k"),
-                        .deletion = DELETION_NONE,
-                        .n_rows = 1,
-                        .rows = &r},
-                   *list = &m;
+    const mutation m = small_write(), *list = &m;
     dense_fill(n, 0, KEYS);
     int64_t held_since_us = env_mono_us(n->e);
     env_sleep_us(n->e, (int64_t)5 * SECOND_US);
