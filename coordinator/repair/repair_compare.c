@@ -1,7 +1,7 @@
 /* repair_compare.c: see repair_compare.h. */
 #include "coordinator/repair/repair_compare.h"
 
-#include "coordinator/cluster/new_tables.h"
+#include "coordinator/cluster/features.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/holdings/holdings.h"
 #include "coordinator/replicas/gather.h"

@@ -1,5 +1,6 @@
 #include "coordinator/stream/readiness.h"
 
+#include "base/text.h"
 #include "coordinator/placement/local_ranges.h"
 #include "coordinator/stream/stream_plan.h"
 
@@ -10,13 +11,11 @@ enum { NAMED_MAX = 5 };
 /* Names the first of the flagged endpoints. Returns NULL if there are none. */
 static const char *list_nodes(const ring *r, const bool *is_listed, arena *a)
 {
-    const char *list = NULL;
-    unsigned n = 0;
+    name_list list = {a, NAMED_MAX};
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (is_listed[i] && ++n <= NAMED_MAX)
-            list = arena_printf(a, "%s%s/%s", list ? list : "", list ? ", " : "",
-                                r->endpoints[i].address);
-    return n > NAMED_MAX ? arena_printf(a, "%s and %u more", list, n - NAMED_MAX) : list;
+        if (is_listed[i])
+            name_list_add(&list, arena_printf(a, "/%s", r->endpoints[i].address));
+    return name_list_text(&list);
 }
 
 const char *readiness_list_down(const ring *r, arena *a)
@@ -49,31 +48,39 @@ bool readiness_has_vote(const endpoint *e, const uuid *removed)
     return e->placed && e->n_tokens && !(removed && uuid_eq(*removed, e->host_id));
 }
 
-const char *readiness_majority_advice(const ring *r, const uuid *removed, arena *a)
+typedef struct votes {
+    unsigned up, down;
+    const char *example; /* the address of a voter that is down */
+} votes;
+
+static votes count_votes(const ring *r, const uuid *removed)
 {
-    unsigned up = 0, down = 0;
-    const char *example = NULL;
+    votes v = {0};
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
         if (!readiness_has_vote(e, removed))
             continue;
-        *(e->alive ? &up : &down) += 1;
-        example = e->alive ? example : e->address;
+        *(e->alive ? &v.up : &v.down) += 1;
+        v.example = e->alive ? v.example : e->address;
     }
-    if (down < up || !up)
+    return v;
+}
+
+const char *readiness_majority_advice(const ring *r, const uuid *removed, arena *a)
+{
+    const votes v = count_votes(r, removed);
+    if (v.down < v.up || !v.up)
         return "";
     return arena_printf(a,
                         ". Start the nodes that are down. If they are lost for good, run nodetool "
                         "assassinate for %u of them (such as: nodetool assassinate %s), then "
                         "nodetool removenode for the rest, and then nodetool repair",
-                        down - up + 1, example);
+                        v.down - v.up + 1, v.example);
 }
 
 int readiness_check_majority(const ring *r, err_info *err)
 {
-    int lead = 0;
-    for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++)
-        lead += !readiness_has_vote(e, NULL) ? 0 : e->alive ? 1 : -1;
-    if (lead > 0)
+    const votes v = count_votes(r, NULL);
+    if (v.up > v.down)
         return 0;
     arena a;
     arena_init(&a, 512);

@@ -23,7 +23,7 @@
 /* A node speaks the protocol versions of its own release and of the previous one. */
 enum {
 #define RELEASE(name, version, net_version, protocol) name##_PROTOCOL = (protocol),
-#include "proto/internode/releases.def"
+#include "base/releases.def"
 #undef RELEASE
     INTERNODE_VERSION_END,
     INTERNODE_VERSION_MAX = INTERNODE_VERSION_END - 1,

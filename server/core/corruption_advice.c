@@ -4,27 +4,23 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "base/text.h"
 
 #define REPLACE "In a cluster, replace the node (docs/runbooks/replace-node.md)"
-
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 /* `relative` is the table's directory below the data directory. Only nodetool scrub asks the other
  * replicas, but it needs a running node, which may need the local tables. */
 static char *advice_for(const char *directory, const char *relative)
 {
-    if (starts_with(relative, "system_schema/"))
+    if (text_starts_with(relative, "system_schema/"))
         return xstrdup("It holds the schema, so do not scrub it. " REPLACE
                        ". Otherwise move the data and commit log directories aside, start the "
                        "node, create the tables again, and load their old directories with "
                        "nodetool import");
-    if (starts_with(relative, "system/ilion_state-"))
+    if (text_starts_with(relative, "system/ilion_state-"))
         return xprintf("It holds the node's identity. " REPLACE ". Otherwise run sstablescrub %s",
                        directory);
-    if (starts_with(relative, "system/"))
+    if (text_starts_with(relative, "system/"))
         return xprintf("Run sstablescrub %s", directory);
     return xprintf("Restore the file from a snapshot, or give it up: start once with "
                    "disk_failure_policy: ignore, and run nodetool scrub %.*s",

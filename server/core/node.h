@@ -74,6 +74,11 @@ struct node {
 };
 
 /* Whether clients have to log in. */
+static inline bool node_is_first_start(const node *n)
+{
+    return n->first_start_us >= n->info.started_us;
+}
+
 static inline bool node_requires_login(const node *n)
 {
     return strcmp(n->config->authenticator, "AllowAllAuthenticator") != 0;

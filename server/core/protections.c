@@ -80,11 +80,10 @@ void co_fn protections_record(node *n)
     const int64_t changed_us = stored.n ? rd_svint(&in) : 0;
     const bytes before = stored.n ? rd_vbytes(&in) : BYTES_EMPTY;
     const bytes now = bytes_str(protections_text(n->config, &a));
-    const bool is_first_start = n->first_start_us >= n->info.started_us;
     n->protections_changed_us = changed_us;
     if (!bytes_eq(before, now)) {
         buf record = {0};
-        n->protections_changed_us = is_first_start ? 0 : n->info.started_us;
+        n->protections_changed_us = node_is_first_start(n) ? 0 : n->info.started_us;
         buf_svint(&record, n->protections_changed_us);
         buf_vbytes(&record, now);
         state_put(n, STATE_KEY, buf_finish(&record, &a), &(err_info){0});

@@ -55,7 +55,7 @@ void co_fn state_secure_identity(node *n)
     const uuid *id = &local_state_table(n->fixed)->id;
     storage_table_stats stats;
     storage_stats(n->storage, id, &stats);
-    if (!stats.sstables || n->first_start_us >= n->info.started_us)
+    if (!stats.sstables || node_is_first_start(n))
         storage_flush(n->storage, id, &(err_info){0});
 }
 

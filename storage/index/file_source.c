@@ -173,7 +173,7 @@ static int co_fn seek_posting(file_source *s, uint64_t posting)
         start_next_blocks(s, number);
     const int64_t began_us = env_mono_us(rq->env);
     int r = sstable_iter_seek_place(s->rows, posting, rq->err);
-    s->blocks.has_waited |= env_mono_us(rq->env) != began_us;
+    s->blocks.has_waited |= env_mono_us(rq->env) != began_us; /* only a wait advances the clock */
     return r;
 }
 
@@ -358,10 +358,11 @@ static int co_fn test_by_key(file_source *s, bytes key, bool may_be_overwritten)
     return r == 0 && has_row ? test_by_place(s, s->place) : r;
 }
 
-int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by, bool is_alone)
+int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by,
+                           bool may_be_overwritten)
 {
     int r = found_by && found_by->of == s->of ? test_by_place(s, found_by->place)
-                                              : test_by_key(s, key, found_by && !is_alone);
+                                              : test_by_key(s, key, may_be_overwritten);
     return r == 0 && s->next == NO_POSTING ? SOURCE_ENDED : r;
 }
 

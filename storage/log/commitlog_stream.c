@@ -488,7 +488,7 @@ static void at_end_of_turn(void *arg)
         buf_done(&s->scratch);
         s->made = NULL;
     }
-    if (s->pending.n && !s->is_slow)
+    if (s->pending.n && !s->is_slow) /* an iteration of reads saves the call */
         log_stream_hand_over(s, NULL);
     co_signal(s->env, &s->turn_ended);
     log_stream_serve(s);

@@ -86,9 +86,9 @@ static int open_container(sstable_content *c, sstable *t, bool cached, err_info 
 {
     file_footer f;
     int r = footer_read(read_source, c, t->size, &f, err);
-    if (r < 0 || f.format == FORMAT_PLAIN)
+    if (r < 0 || !f.format)
         return r;
-    if (f.format == FORMAT_CHUNKS)
+    if (f.format == SSTABLE_FORMAT_1)
         return chunk_file_open(read_source, c, t->size, &c->chunks, err);
     page_source pages = {sstable_read_file, t, cached ? t->pages : NULL};
     c->opening_at = f.index_at;
@@ -394,7 +394,7 @@ static int open_table(sstable *t, err_info *err)
         return r;
     t->index = x;
     t->legacy = !x->content.paged;
-    t->encoding = (sstable_encoding){FORMAT_CHUNKS, (compression_kind)t->stats.compression};
+    t->encoding = (sstable_encoding){SSTABLE_FORMAT_1, (compression_kind)t->stats.compression};
     if (!t->legacy) {
         const paged_facts *f = paged_index_facts(x->content.paged);
         t->bloom_bytes = f->filter_bytes;
