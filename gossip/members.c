@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/must.h"
 
@@ -120,11 +121,6 @@ void member_clear(member *m)
     m->has_tokens = m->left = m->dead = false;
 }
 
-static int32_t newer_of(int32_t a, int32_t b)
-{
-    return a > b ? a : b;
-}
-
 /* Every round asks for it, of everybody. */
 static void note_status(member *m)
 {
@@ -137,7 +133,7 @@ static void note_status(member *m)
 void member_beat(member *m, int32_t heartbeat)
 {
     m->heartbeat = heartbeat;
-    m->newest = newer_of(m->newest, heartbeat);
+    m->newest = MAX(m->newest, heartbeat);
 }
 
 void member_set(member *m, unsigned state, int32_t version, bytes value)
@@ -147,8 +143,8 @@ void member_set(member *m, unsigned state, int32_t version, bytes value)
         memcpy(copy, value.p, value.n);
     free((void *)m->states[state].value.p);
     m->states[state] = (state_value){version, bytes_of(copy, value.n)};
-    m->newest_state = newer_of(m->newest_state, version);
-    m->newest = newer_of(m->newest, version);
+    m->newest_state = MAX(m->newest_state, version);
+    m->newest = MAX(m->newest, version);
     if (state == STATE_TOKENS)
         m->tokens = token_list_unref(m->tokens);
     if (state == STATE_STATUS)

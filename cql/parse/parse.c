@@ -11,6 +11,7 @@
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 enum {
     PIECE_BYTES = 4096, /* of the text are copied and parsed between checkpoints */
@@ -22,11 +23,6 @@ static void checkpoint(parser *p, size_t needed)
     if (p->pacer && !p->stopped)
         p->stopped = p->pacer->checkpoint(p->pacer->arg, needed);
     p->failed |= p->stopped != 0;
-}
-
-static size_t at_most(size_t n, size_t most)
-{
-    return n < most ? n : most;
 }
 
 /* ---- errors ---- */
@@ -60,7 +56,7 @@ void parser_fail(parser *p, bytes at, const char *fmt, ...)
     for (size_t i = 0, n = at.p ? (size_t)(at.p - p->text.p) : 0; i < n; i += PIECE_BYTES) {
         if (i)
             checkpoint(p, 0);
-        advance(bytes_of(p->text.p + i, at_most(n - i, PIECE_BYTES)), &line, &column);
+        advance(bytes_of(p->text.p + i, MIN(n - i, PIECE_BYTES)), &line, &column);
     }
     if (p->stopped)
         return;
@@ -76,7 +72,7 @@ const char *parser_token_text(parser *p, bytes token)
     uint8_t first = token.p[0];
     if (token.n >= 2 && (first == '\'' || first == '"' || (first == '$' && token.n >= 4)))
         token = parser_string(p, token);
-    return arena_str(p->arena, bytes_of(token.p, at_most(token.n, QUOTED_MAX)));
+    return arena_str(p->arena, bytes_of(token.p, MIN(token.n, QUOTED_MAX)));
 }
 
 /* The start of what is shown before a token: ten tokens, blanks between them counted. */
@@ -105,10 +101,10 @@ const char *parser_snippet(parser *p, bytes at)
     if (!at.p)
         return "";
     const uint8_t *start = snippet_start(p, at.p), *end = at.p + at.n;
-    char *snippet = arena_printf(p->arena, " (%s%.*s[%.*s]%s)", start > p->text.p ? "..." : "",
-                                 (int)at_most((size_t)(at.p - start), QUOTED_MAX), start,
-                                 (int)at_most(at.n, QUOTED_MAX), at.p,
-                                 end < p->text.p + p->text.n ? "..." : "");
+    char *snippet =
+        arena_printf(p->arena, " (%s%.*s[%.*s]%s)", start > p->text.p ? "..." : "",
+                     (int)MIN((size_t)(at.p - start), QUOTED_MAX), start,
+                     (int)MIN(at.n, QUOTED_MAX), at.p, end < p->text.p + p->text.n ? "..." : "");
     char *to = snippet; /* on one line */
     for (const char *c = snippet; *c; c++)
         if (*c != '\n')
@@ -259,7 +255,7 @@ const char *ast_ident_text(bytes name, arena *a)
 static bool copy_more(lexer *lx)
 {
     parser *p = container_of(lx, parser, lexer);
-    size_t at = (size_t)(lx->end - p->text.p), n = at_most(p->text.n - at, PIECE_BYTES);
+    size_t at = (size_t)(lx->end - p->text.p), n = MIN(p->text.n - at, PIECE_BYTES);
     if (at && n)
         checkpoint(p, 0);
     if (!n || p->stopped)

@@ -4,14 +4,11 @@
  * pages of the client's page size. Such a page may take several reads, whose counts add up. A
  * statement that filters or aggregates reads ahead of the rows that it is sure to need. If such a
  * read passes a threshold, it is repeated with fewer rows, so that only needed rows decide. */
+#include <sys/param.h>
+
 #include "cql/select/selection.h"
 
 enum { NARROWING = 8 };
-
-static uint32_t least(uint32_t a, uint32_t b)
-{
-    return a < b ? a : b;
-}
 
 /* The rows in each internal page of an aggregate or a GROUP BY; UINT32_MAX: it is not paged. */
 static uint32_t aggregate_page_rows(const selection *s)
@@ -26,10 +23,10 @@ static uint32_t rows_needed(const selection *s)
     const cursor *at = &s->at;
     uint32_t n = aggregate_page_rows(s) - s->tombstones.page_rows;
     if (!s->p->aggregate)
-        n = least(n, least(at->page_left, at->limit_left));
+        n = MIN(n, MIN(at->page_left, at->limit_left));
     if (at->partition_limit != UINT32_MAX && !cursor_partition_is_full(at))
-        n = least(n, at->partition_limit - at->partition_rows);
-    return least(n, at->partition_limit);
+        n = MIN(n, at->partition_limit - at->partition_rows);
+    return MIN(n, at->partition_limit);
 }
 
 /* Whether the read fetches more rows of each partition than PER PARTITION LIMIT returns. */
@@ -47,9 +44,9 @@ static bool reads_ahead(const selection *s)
 uint32_t thresholds_read_limit(const selection *s, uint32_t wanted)
 {
     uint32_t needed = rows_needed(s), page = aggregate_page_rows(s);
-    uint32_t rows = s->tombstones.narrowed ? least(wanted, s->tombstones.narrowed) : wanted;
+    uint32_t rows = s->tombstones.narrowed ? MIN(wanted, s->tombstones.narrowed) : wanted;
     if (rows <= needed)
-        return least(wanted, needed);
+        return MIN(wanted, needed);
     return page == UINT32_MAX ? rows : rows - (rows - needed) % page;
 }
 

@@ -1,5 +1,7 @@
 #include "cql/terms/decimals.h"
 
+#include <sys/param.h>
+
 #include "base/buf.h"
 #include "model/type/bigint.h"
 
@@ -176,11 +178,6 @@ static const char *align(arena *a, number *x, number *y)
     return NULL;
 }
 
-static int64_t max64(int64_t x, int64_t y)
-{
-    return x > y ? x : y;
-}
-
 /* 32 digits that count, and at least as many places as the operands have; then no zeros at the
  * end. */
 const char *decimal_divide(arena *a, bytes x, bytes y, bytes *ret)
@@ -189,7 +186,7 @@ const char *decimal_divide(arena *a, bytes x, bytes y, bytes *ret)
     number l = number_of(x), r = number_of(y);
     int64_t zeros, first = count_digits(l.n, &zeros) - l.scale;
     first -= count_digits(r.n, &zeros) - r.scale;
-    int64_t places = max64(max64(PLACES_MIN - first, PLACES_MIN), max64(l.scale, r.scale));
+    int64_t places = MAX(MAX(PLACES_MIN - first, PLACES_MIN), MAX(l.scale, r.scale));
     places = places < PLACES_MAX ? places : PLACES_MAX;
     if (is_zero(r.n))
         return "BigInteger divide by zero";
@@ -216,8 +213,8 @@ const char *decimal_remainder(arena *a, bytes x, bytes y, bytes *ret)
     bytes left, q = bigint_divide(a, l.n, r.n, &left);
     count_digits(q, &zeros);
     if (scale < 0 && !is_zero(q))
-        scale = max64(scale, -zeros);
-    scale = max64(decimal_scale(x), scale + fine);
+        scale = MAX(scale, -zeros);
+    scale = MAX(decimal_scale(x), scale + fine);
     return finish(a, without_digits(a, (number){l.scale, left}, l.scale - scale), ret);
 }
 

@@ -1,6 +1,8 @@
 /* table_history.c: see table_history.h. */
 #include "model/schema/table_history.h"
 
+#include <sys/param.h>
+
 #include "base/hash.h"
 #include "model/schema/schema_internal.h"
 
@@ -29,16 +31,11 @@ table_record table_history_get(const table_history *h, const uuid *id)
     return e ? e->record : (table_record){.id = *id};
 }
 
-static int64_t later(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 table_record table_history_merged(const table_history *h, table_record r)
 {
     table_record known = table_history_get(h, &r.id);
-    return (table_record){r.id, later(r.created_us, known.created_us),
-                          later(r.dropped_us, known.dropped_us)};
+    return (table_record){r.id, MAX(r.created_us, known.created_us),
+                          MAX(r.dropped_us, known.dropped_us)};
 }
 
 void table_record_encode(table_record r, buf *out)
@@ -71,7 +68,7 @@ void table_history_add(table_history *h, table_record r)
     kept->record = r;
     map_put(&h->by_id, uuid_bytes(&kept->record.id), kept);
     toggle(&h->sum, r);
-    h->newest_us = later(h->newest_us, later(r.created_us, r.dropped_us));
+    h->newest_us = MAX(h->newest_us, MAX(r.created_us, r.dropped_us));
 }
 
 void table_history_news(const table_history *h, const table_history *all, table_records *ret)

@@ -1,5 +1,7 @@
 #include "model/view/view_diff.h"
 
+#include <sys/param.h>
+
 #include "model/row/row_format.h"
 
 /* A copy in which expired cells are tombstones; an empty row for NULL. */
@@ -66,11 +68,6 @@ view_difference view_compare(const view_pair *p, arena *a)
 
 /* ---- correcting: `merged` is what the view would have with `fix` as it was at first ---- */
 
-static int64_t later(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static int64_t after(int64_t timestamp)
 {
     return timestamp < INT64_MAX ? timestamp + 1 : timestamp;
@@ -80,10 +77,10 @@ static int64_t newest_of_column(const row *r, column_id id)
 {
     int64_t newest = r->deletion.timestamp;
     for (const cell *c = row_find(r, id); c && c < r->cells + r->n_cells && c->column == id; c++)
-        newest = later(newest, c->timestamp);
+        newest = MAX(newest, c->timestamp);
     for (uint32_t i = 0; i < r->n_column_deletions; i++)
         if (r->column_deletions[i].column == id)
-            newest = later(newest, r->column_deletions[i].deletion.timestamp);
+            newest = MAX(newest, r->column_deletions[i].deletion.timestamp);
     return newest;
 }
 
@@ -137,7 +134,7 @@ row *view_correction(const view_pair *p, arena *a)
     if (!wanted && liveness_is_live(merged->live, now_s))
         fix->deletion = (deletion){merged->live.timestamp, now_s};
     if (!shows_marker(merged->live, fix->live, now_s))
-        fix->live.timestamp = after(later(merged->live.timestamp, merged->deletion.timestamp));
+        fix->live.timestamp = after(MAX(merged->live.timestamp, merged->deletion.timestamp));
     raise_values(fix, merged);
     return delete_extra_values(fix, merged, now_s, a);
 }

@@ -1,26 +1,23 @@
 #include "server/clients/logins.h"
 
+#include <sys/param.h>
+
 #include "base/must.h"
 #include "runtime/tls.h"
 #include "server/identity/services.h"
 
 enum { FAILED_LOGINS_MAX = 10 };
 
-static int64_t least(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Roles and permissions are cached together, so the shorter times apply. By default the refresh
  * starts early enough that no request waits for it. */
 static void configure_cache(const config *c, auth_params *p)
 {
-    p->rights_us = 1000 * least(c->permissions_validity_ms, c->roles_validity_ms);
+    p->rights_us = 1000 * MIN(c->permissions_validity_ms, c->roles_validity_ms);
     p->rights_refresh_us = p->rights_us - p->rights_us / 4;
     const int64_t intervals_ms[] = {c->permissions_update_interval_ms, c->roles_update_interval_ms};
     for (size_t i = 0; i < ARRAY_LEN(intervals_ms); i++)
         if (intervals_ms[i] > 0)
-            p->rights_refresh_us = least(p->rights_refresh_us, 1000 * intervals_ms[i]);
+            p->rights_refresh_us = MIN(p->rights_refresh_us, 1000 * intervals_ms[i]);
     p->credentials_us = 1000 * c->credentials_validity_ms;
     p->cached_logins = (unsigned)c->credentials_cache_max_entries;
 }
@@ -39,7 +36,7 @@ auth_params logins_configured(const config *c, unsigned workers)
         .open_indirect_reads = !c->protect_indirect_reads,
         .bcrypt_cost = (unsigned)c->auth_bcrypt_cost,
         .max_bcrypt_cost = (unsigned)c->auth_max_bcrypt_cost,
-        .hash_threads = c->auth_threads ? (unsigned)least(c->auth_threads, workers) : workers,
+        .hash_threads = c->auth_threads ? (unsigned)MIN(c->auth_threads, workers) : workers,
         .pending_hashes = (unsigned)c->auth_max_pending_hashes,
         .initial_password = c->initial_superuser_password,
         .read = (consistency)c->auth_read_level,

@@ -7,6 +7,7 @@
 #include <snappy-c.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <zstd.h>
 
 #include "base/alloc.h"
@@ -92,11 +93,6 @@ static bool checksum_matches(const data_file *d, bytes b, uint32_t expected)
 
 /* ---- chunks ---- */
 
-static uint64_t at_most(uint64_t n, uint64_t limit)
-{
-    return n < limit ? n : limit;
-}
-
 /* Reads the next chunk's stored bytes and checks them. */
 static bool read_chunk(data_file *d)
 {
@@ -111,8 +107,8 @@ static bool read_chunk(data_file *d)
     } else {
         if (d->chunks)
             read_at(d, d->chunks, entry, CHECKSUM, d->entries_at + CHECKSUM * i);
-        d->stored_at = at_most(i * d->chunk_bytes, d->file_bytes);
-        d->stored_end = at_most(d->stored_at + d->chunk_bytes, d->file_bytes);
+        d->stored_at = MIN(i * d->chunk_bytes, d->file_bytes);
+        d->stored_end = MIN(d->stored_at + d->chunk_bytes, d->file_bytes);
     }
     uint64_t n = d->stored_end - d->stored_at;
     if (d->stored_end > d->file_bytes || d->stored_at > d->stored_end || n < trailer)
@@ -159,7 +155,7 @@ static bool decompress(data_file *d, bytes from, uint8_t *to, size_t n)
 static void load_chunk(data_file *d)
 {
     uint64_t at = d->next_chunk * d->chunk_bytes;
-    size_t n = at_most(d->content_bytes - at, d->chunk_bytes);
+    size_t n = MIN(d->content_bytes - at, d->chunk_bytes);
     if (!read_chunk(d))
         return;
     bool raw = !d->compression || d->stored.n >= d->raw_from;
@@ -185,7 +181,7 @@ bytes data_take_across(data_file *d, uint64_t n)
     for (d->joined.n = 0; data_ok(d) && d->joined.n < n;) {
         if (!rd_left(&d->in))
             load_chunk(d);
-        buf_bytes(&d->joined, rd_take(&d->in, at_most(n - d->joined.n, rd_left(&d->in))));
+        buf_bytes(&d->joined, rd_take(&d->in, MIN(n - d->joined.n, rd_left(&d->in))));
     }
     return data_ok(d) ? buf_view(&d->joined) : BYTES_NULL;
 }
@@ -273,7 +269,7 @@ static void choose_compressor(data_file *d, bytes class_name)
 static void read_compression_info(data_file *d, uint64_t size)
 {
     uint8_t head[INFO_HEAD_MAX] = {0};
-    reader in = reader_of(bytes_of(head, at_most(size, sizeof head)));
+    reader in = reader_of(bytes_of(head, MIN(size, sizeof head)));
     if (!read_at(d, d->chunks, head, rd_left(&in), 0))
         return;
     bytes class_name = rd_take(&in, rd_be16(&in));

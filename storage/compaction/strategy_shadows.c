@@ -15,17 +15,12 @@ typedef struct file_ends {
     unsigned n;
 } file_ends;
 
-static int by_bytes(const void *a, const void *b)
-{
-    return bytes_cmp(*(const bytes *)a, *(const bytes *)b);
-}
-
 static file_ends ends_of(const table_files *t, bool last)
 {
     file_ends e = {arena_array(t->a, bytes, t->n), arena_array(t->a, unsigned, t->n + 1), t->n};
     for (unsigned i = 0; i < t->n; i++)
         e.keys[i] = last ? t->at[i].last : t->at[i].first;
-    qsort(e.keys, e.n, sizeof *e.keys, by_bytes);
+    qsort(e.keys, e.n, sizeof *e.keys, bytes_order);
     return e;
 }
 

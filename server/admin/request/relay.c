@@ -2,6 +2,7 @@
 #include "server/admin/request/relay.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "base/must.h"
@@ -123,17 +124,12 @@ static int handle_message(void *arg, const message *m, buf *reply, err_info *err
 
 /* ---- a call ---- */
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 static int co_fn probe(const call *c, int64_t deadline, err_info *err)
 {
     buf body = {0};
     bytes ignored;
     request rq = *REQUEST(c->q->admin->home, &c->q->arena, err);
-    rq.deadline = earlier(deadline, env_mono_us(rq.env) + RELAY_START_US);
+    rq.deadline = MIN(deadline, env_mono_us(rq.env) + RELAY_START_US);
     relay_put_step(&body, RELAY_CALL, c->ticket);
     if (c->q->connection && stream_has_ended(c->q->connection->stream))
         buf_u8(&body, true); /* the caller has left */
@@ -169,18 +165,18 @@ static int co_fn await_answer(call *c)
 {
     admin *a = c->q->admin;
     int64_t contact_us = env_mono_us(a->home), deadline = c->q->rq.deadline;
-    int64_t until = earlier(deadline, contact_us + RELAY_START_US);
+    int64_t until = MIN(deadline, contact_us + RELAY_START_US);
     for (;;) {
         err_info why = {0};
         int r = probe(c, until, &why);
         int64_t now = env_mono_us(a->home);
         contact_us = r == 0 ? now : contact_us;
         if (!c->ended && (r == 0 || c->fetched))
-            co_wait(a->home, &c->changed, earlier(until, now + PROBE_US));
+            co_wait(a->home, &c->changed, MIN(until, now + PROBE_US));
         if (c->ended)
             return c->result;
         if (c->fetched)
-            until = earlier(deadline, contact_us + RELAY_CONTACT_US);
+            until = MIN(deadline, contact_us + RELAY_CONTACT_US);
         if (a->stopping || (r < 0 && !c->fetched) || env_mono_us(a->home) >= until)
             return give_up(c, r, &why);
     }
