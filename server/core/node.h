@@ -73,6 +73,12 @@ struct node {
     const guardrails *_Atomic guardrails; /* the current set */
 };
 
+/* Whether this process has chosen the node's host ID. */
+static inline bool node_is_first_start(const node *n)
+{
+    return n->first_start_us >= n->info.started_us;
+}
+
 /* Whether clients have to log in. */
 static inline bool node_requires_login(const node *n)
 {

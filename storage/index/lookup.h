@@ -82,9 +82,10 @@ found_row file_source_found(const file_source *s); /* see index_cursor_found */
 const sstable *file_source_sstable(const file_source *s);
 /* Returns 1 if the row with this key may be a candidate, 0 if it is not, and SOURCE_ENDED if no
  * later row is either. Keys must not decrease, and file_source_seek must not be used on the same
- * source. `found_by` is the source of another search that found the row, or NULL. `is_alone` means
- * that no other SSTable has candidates here. */
-int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by, bool is_alone);
+ * source. `found_by` is the source of another search that found the row, or NULL.
+ * `may_be_overwritten` means that another SSTable may have a newer version of the row. */
+int co_fn file_source_test(file_source *s, bytes key, const file_source *found_by,
+                           bool may_be_overwritten);
 /* Makes the next seek skip the candidates that `tested` lacks, up to the key `until` (null: the
  * end). `tested` is a source of the same SSTable, or NULL if that search has no candidates there.
  * Returns the number of steps taken. */

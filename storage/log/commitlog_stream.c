@@ -494,6 +494,7 @@ static void at_end_of_turn(void *arg)
         buf_done(&s->scratch);
         s->made = NULL;
     }
+    /* Testing for pending writes here saves the call in an iteration that only reads. */
     if (s->pending.n && !s->is_slow)
         /* Does not suspend: only a slow stream appends on an I/O thread. */
         log_stream_hand_over(s, NULL);

@@ -131,7 +131,8 @@ static int co_fn read_in_lanes(rows_read *x)
 }
 
 /* Reads rows one after the other until a read has waited for the disk. The worker's clock shows a
- * wait, because it advances only between loop iterations. */
+ * wait, because it advances only between loop iterations. Unlike lane_read it runs alone, so it
+ * needs no atomics and keeps the reader's cursors. */
 static int co_fn read_until_wait(rows_read *x, index_reader *by)
 {
     request *rq = x->rq;

@@ -276,7 +276,9 @@ static void co_fn remove_batchlog_entry(view_write *x, request *rq, const batchl
 
 /* Returns until when to wait for the replicas that have not answered, or 0 for no wait. A replica
  * that has just failed to answer in time is not awaited. One that failed recently gets only a
- * moment, because a stalling disk completes the last writes before its next stall quickly. */
+ * moment, because a stalling disk completes the last writes before its next stall quickly. A
+ * replica that refuses writes has the greatest lag only so that it is chosen last: it does answer,
+ * and is awaited. */
 static int64_t find_end_of_wait(const gather *g)
 {
     const proximity *p = current_proximity(g->c, g->env);
