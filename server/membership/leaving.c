@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "coordinator/derived/builder.h"
 #include "coordinator/derived/queue/build_queue.h"
 #include "coordinator/hints/hints.h"
@@ -41,11 +42,6 @@ static int co_fn reset_to_new(node *n, err_info *err)
     return cluster_set_standing(n, STANDING_NEW, err);
 }
 
-static bool begins_with(const char *text, const char *word)
-{
-    return strncmp(text, word, strlen(word)) == 0;
-}
-
 int leaving_refuse_rejoin(const char *how, err_info *err)
 {
     return err_set(err, ERR_INVALID,
@@ -77,12 +73,12 @@ static bool is_placed_by_newest_change(const node *n)
 int co_fn leaving_check_rejoin(node *n, err_info *err)
 {
     const char *status = gossip_shadow_status(gossiper_state(n->gossiper));
-    bool removed = begins_with(status, "removed") || begins_with(status, "LEFT");
+    bool removed = text_starts_with(status, "removed") || text_starts_with(status, "LEFT");
     const member *self = gossip_self(gossiper_state(n->gossiper));
     if (!cluster_has_left(n) && !removed && !member_value(self, STATE_ADMITTED).n)
         admit(n, &(err_info){0}); /* a full disk must not prevent a start */
     if (!cluster_has_left(n) && !removed && !cluster_is_member(n) &&
-        begins_with(status, "NORMAL")) {
+        text_starts_with(status, "NORMAL")) {
         /* Other nodes have completed its join while it was down. */
         gossiper_set_status(n->gossiper, n->host_id, "NORMAL");
         return cluster_set_standing(n, STANDING_MEMBER, err);
@@ -93,7 +89,7 @@ int co_fn leaving_check_rejoin(node *n, err_info *err)
         return err_set(err, ERR_INVALID,
                        "This node was removed from the ring and will not rejoin the ring unless "
                        "all existing data is removed and the node is bootstrapped again");
-    const bool was_decommissioned = !begins_with(status, "removed") && has_left_by_itself(n);
+    const bool was_decommissioned = !text_starts_with(status, "removed") && has_left_by_itself(n);
     if (n->config->override_decommission || (n->config->auto_rejoin && was_decommissioned))
         return reset_to_new(n, err);
     return leaving_refuse_rejoin(was_decommissioned ? "decommissioned" : "removed from the ring",

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/must.h"
+#include "base/text.h"
 #include "coordinator/cluster/versions.h"
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/stream/readiness.h"
@@ -159,8 +160,7 @@ const char *transfers_find_shortage(const membership *m, const ring *r, const bo
                           .is_awaited = arena_array(a, bool, r->n_endpoints)};
     moving_range x = {.before = ring_before(r), .after = ring_after(r)};
     bool *is_short = arena_array(a, bool, s->n_keyspaces);
-    const char *names = NULL;
-    unsigned n_short = 0;
+    name_list names = {a, KEYSPACES_NAMED};
     for (unsigned i = 0; i < s->n_keyspaces; i++) {
         set_keyspace(&x, n->coordinator, s->keyspaces[i]);
         if (!x.old)
@@ -170,13 +170,12 @@ const char *transfers_find_shortage(const membership *m, const ring *r, const bo
         if (first == i)
             visit_keyspace(&x, check_sources, &check);
         is_short[i] = !check.enough;
-        if (is_short[i] && ++n_short <= KEYSPACES_NAMED)
-            names = arena_printf(a, "%s%s%s", names ? names : "", names ? ", " : "", x.ks->name);
+        if (is_short[i])
+            name_list_add(&names, x.ks->name);
     }
     schema_unref(s);
-    if (n_short > KEYSPACES_NAMED)
-        names = arena_printf(a, "%s and %u more", names, n_short - KEYSPACES_NAMED);
-    return names ? readiness_describe_awaited(r, check.is_awaited, names, a) : NULL;
+    return names.n ? readiness_describe_awaited(r, check.is_awaited, name_list_text(&names), a)
+                   : NULL;
 }
 
 /* Returns a flag for each endpoint that says whether it is down, or NULL if all are up. */
