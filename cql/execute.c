@@ -167,7 +167,7 @@ static inline int co_fn check_access(exec *x, const statement *s)
 
 /* Runs the preparations that few statements need, so that the others pay for only one test: the
  * check for a running restore, or USING TIMEOUT. x is bound to the statement's values. */
-__attribute__((noinline)) static int run_rare_steps(exec *x, const statement *s)
+__attribute__((noinline)) static int co_fn run_rare_steps(exec *x, const statement *s)
 {
     return s->closed ? restoring_check(s->schema, s->closed, x->rq.err) : exec_apply_timeouts(x, s);
 }
@@ -295,7 +295,7 @@ void cql_get_figures(const cql *q, cql_figures *ret)
 /* ---- batches of the binary protocol ---- */
 
 /* Borrows a prepared statement that is fresh, and takes a reference to any other. */
-static int find_entry(exec *x, const batch_entry *b, statement **ret)
+static int co_fn find_entry(exec *x, const batch_entry *b, statement **ret)
 {
     if (!b->prepared)
         return statement_new(x->q, &x->rq, x->client->keyspace, b->text, ret);
@@ -305,8 +305,8 @@ static int find_entry(exec *x, const batch_entry *b, statement **ret)
     return 0;
 }
 
-static int bind_entry(exec *x, const batch_entry *b, batch_content *content, statement **ret_held,
-                      bound_modify *ret)
+static int co_fn bind_entry(exec *x, const batch_entry *b, batch_content *content,
+                            statement **ret_held, bound_modify *ret)
 {
     int r = find_entry(x, b, ret_held);
     if (r < 0)

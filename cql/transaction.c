@@ -178,7 +178,7 @@ static int co_fn tests_hold(exec *x, const execution *e, bool *ret)
 
 /* ---- the whole ---- */
 
-static int add_partitions(exec *x, void *arg)
+static int co_fn add_partitions(exec *x, void *arg)
 {
     execution *e = arg;
     const transaction_plan *p = e->p;

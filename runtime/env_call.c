@@ -9,7 +9,7 @@ typedef struct work {
     memory_account *account;
 } work;
 
-static void work_run(void *arg)
+static void co_fn work_run(void *arg)
 {
     work *w = arg;
     memory_account *outer = account_enter(w->account);
@@ -17,7 +17,7 @@ static void work_run(void *arg)
     account_enter(outer);
 }
 
-void env_offload(env *e, env_pool pool, void (*fn)(void *arg), void *arg)
+void co_fn env_offload(env *e, env_pool pool, void (*fn)(void *arg), void *arg)
 {
     must(co_self() != NULL);
     e->ops->offload(e, pool, work_run, &(work){fn, arg, account_running});
@@ -61,7 +61,7 @@ typedef struct job {
     err_info err;
 } job;
 
-static void job_run(void *arg)
+static void co_fn job_run(void *arg)
 {
     job *j = arg;
     j->result = j->fn(j->arg, &j->err);

@@ -208,7 +208,7 @@ static void take_sample(const request *rq, request_limit *l)
 
 /* Work in proportion to the request's size is bounded by its memory, and gets time of its own. An
  * ordinary write is applied even if its client did not wait for the answer. */
-static int check_limit(const request *rq, const request_limit *l)
+static int co_fn check_limit(const request *rq, const request_limit *l)
 {
     int64_t allowance_ns = rq->account ? (int64_t)rq->account->held * ALLOWANCE_NS_PER_BYTE : 0;
     if (!rq->has_timeout && (l->step_ns - allowance_ns) / 1000 > l->timeout_us)

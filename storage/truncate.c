@@ -55,7 +55,7 @@ static void truncate_let_go(storage *s, storage_table *t, const table_version *v
 
 /* Dropped for good: when the edit fails it may be there all the same, and what was written after it
  * would be gone with the next start. */
-int truncate_table(storage *s, storage_table *t, bool drop, err_info *err)
+int co_fn truncate_table(storage *s, storage_table *t, bool drop, err_info *err)
 {
     buf edits = {0};
     err_info why;

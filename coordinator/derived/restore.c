@@ -38,7 +38,7 @@ static int co_fn restore_view(coordinator *c, const table *view, bool alone, err
     return rebuild(c, &view->id, alone || apart, err);
 }
 
-int coordinator_rebuild_restored(coordinator *c, bool alone, err_info *err)
+int co_fn coordinator_rebuild_restored(coordinator *c, bool alone, err_info *err)
 {
     schema *s = coordinator_schema(c, c->home);
     int r = 0;

@@ -117,7 +117,7 @@ unsigned co_fn coordinate_index_choice(coordinator *c, request *rq, const read_r
 
 /* If it returns q, it has not suspended, so the read that follows sees the same ring and
  * replication. That read also reports any planning error. */
-const read_request *read_choose_index(coordinator *c, request *rq, const read_request *q)
+const read_request *co_fn read_choose_index(coordinator *c, request *rq, const read_request *q)
 {
     ring *r = current_ring(c, rq->env);
     replica_plan p = {.ring = r, .cl = q->cl};

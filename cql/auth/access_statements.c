@@ -161,7 +161,7 @@ static bool is_given_by_value(const restriction *key)
     return given;
 }
 
-static int reads_own_traces(declaration *d, const select_plan *p, bool *ret)
+static int co_fn reads_own_traces(declaration *d, const select_plan *p, bool *ret)
 {
     unsigned n = 0;
     const bytes *ids = NULL;
@@ -173,7 +173,7 @@ static int reads_own_traces(declaration *d, const select_plan *p, bool *ret)
     return r;
 }
 
-static int declare_select(declaration *d)
+static int co_fn declare_select(declaration *d)
 {
     bool own;
     int r = reads_own_traces(d, d->s->select, &own);
@@ -226,9 +226,9 @@ static int declare_delete(declaration *d)
     return need_to_write(d, &d->ast->delete->table);
 }
 
-static int declare_kind(declaration *d, const ast_statement *ast);
+static int co_fn declare_kind(declaration *d, const ast_statement *ast);
 
-static int declare_batch(declaration *d)
+static int co_fn declare_batch(declaration *d)
 {
     const ast_statements *entries = &d->ast->batch->statements;
     int r = need_login(d); /* it may be empty */
@@ -252,7 +252,7 @@ static void need_for_reference(declaration *d, const transaction_plan *p, const 
         need_on_data(d, MAY_UNMASK, t);
 }
 
-static int declare_transaction(declaration *d)
+static int co_fn declare_transaction(declaration *d)
 {
     const statement *whole = d->s;
     const transaction_plan *p = whole->transaction;
@@ -664,7 +664,7 @@ static int declare_list_permissions(declaration *d)
 /* ---- the check ---- */
 
 /* A statement kind without its declare_ function does not compile. */
-static int declare_kind(declaration *d, const ast_statement *ast)
+static int co_fn declare_kind(declaration *d, const ast_statement *ast)
 {
     static declare_fn *const declarers[] = {
 #define X(kind, member, type, ddl, text) [kind] = declare_##member,
@@ -675,7 +675,7 @@ static int declare_kind(declaration *d, const ast_statement *ast)
     return declarers[ast->kind](d);
 }
 
-static int declare(exec *x, const statement *s, const schema *in, needs *ret)
+static int co_fn declare(exec *x, const statement *s, const schema *in, needs *ret)
 {
     declaration d = {.x = x, .s = s, .schema = in, .needs = {.arena = x->rq.arena}};
     int r = declare_kind(&d, s->ast);
@@ -709,7 +709,7 @@ static bool is_among(const needs *all, const need *one)
     return false;
 }
 
-int access_recheck_statement(cql *q, const request *rq, const statement *s, const schema *now)
+int co_fn access_recheck_statement(cql *q, const request *rq, const statement *s, const schema *now)
 {
     exec x = {.q = q, .rq = *rq, .s = s};
     needs checked, current;

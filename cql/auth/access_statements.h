@@ -14,7 +14,8 @@ int co_fn access_declare_statement(exec *x, const statement *s, needs *ret);
 
 /* A schema change runs against the newest schema, in which its names can mean other objects than
  * when it was checked. ERR_INVALID: it now needs a permission that was not checked. Any worker. */
-int access_recheck_statement(cql *q, const request *rq, const statement *s, const schema *now);
+int co_fn access_recheck_statement(cql *q, const request *rq, const statement *s,
+                                   const schema *now);
 
 /* The resource of GRANT, REVOKE or LIST PERMISSIONS (grant_statements.c). */
 int grant_resource(exec *x, resource *ret);

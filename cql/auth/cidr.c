@@ -163,7 +163,7 @@ int co_fn cidr_groups_read(cql *q, request *rq, cidr_groups *ret)
     return 0;
 }
 
-static bytes networks_value(const cidr_group *g, arena *a)
+static bytes co_fn networks_value(const cidr_group *g, arena *a)
 {
     const type *set = networks_type(a);
     bytes *items = arena_array(a, bytes, g->n + 1);

@@ -4,7 +4,7 @@
 #include "cql/java/methods.h"
 #include "model/type/calendar.h"
 
-value value_check(machine *m, value v, class_id to)
+value co_fn value_check(machine *m, value v, class_id to)
 {
     if (!v.id || class_extends(v.id, to))
         return v;
@@ -49,12 +49,12 @@ static class_id family_of(class_id id)
 
 /* ---- equals ---- */
 
-static bool equal_bytes(machine *m, bytes a, bytes b)
+static bool co_fn equal_bytes(machine *m, bytes a, bytes b)
 {
     return machine_spend(m, a.n / 256) && bytes_eq(a, b);
 }
 
-static bool equal_lists(machine *m, const sequence *a, const sequence *b)
+static bool co_fn equal_lists(machine *m, const sequence *a, const sequence *b)
 {
     bool equal = a->n == b->n;
     for (unsigned i = 0; equal && i < a->n; i++)
@@ -63,7 +63,7 @@ static bool equal_lists(machine *m, const sequence *a, const sequence *b)
 }
 
 /* A sorted collection throws when it is searched for a foreign element; that means "not equal". */
-static bool contains_all(machine *m, value in, value of)
+static bool co_fn contains_all(machine *m, value in, value of)
 {
     bool all = value_size(in) == value_size(of);
     iterator it = iterator_of(m, of);
@@ -73,7 +73,7 @@ static bool contains_all(machine *m, value in, value of)
     return all;
 }
 
-static bool equal_tuples(machine *m, const tuple *a, const tuple *b)
+static bool co_fn equal_tuples(machine *m, const tuple *a, const tuple *b)
 {
     bool equal = a->type->n_args == b->type->n_args &&
                  (a->type->kind == TYPE_TUPLE || strcmp(a->type->name, b->type->name) == 0);
@@ -83,7 +83,7 @@ static bool equal_tuples(machine *m, const tuple *a, const tuple *b)
     return equal;
 }
 
-static bool equal_objects(machine *m, class_id family, value a, value b)
+static bool co_fn equal_objects(machine *m, class_id family, value a, value b)
 {
     switch (family) {
     case C_LIST:
@@ -108,7 +108,7 @@ static bool equal_objects(machine *m, class_id family, value a, value b)
     }
 }
 
-bool value_equal(machine *m, value a, value b)
+bool co_fn value_equal(machine *m, value a, value b)
 {
     if (!machine_spend(m, 1) || value_same(a, b))
         return !m->stopped;
@@ -131,7 +131,7 @@ static uint32_t hash_long(uint64_t u)
     return (uint32_t)(u ^ u >> 32);
 }
 
-static uint32_t hash_string(machine *m, utf16 s)
+static uint32_t co_fn hash_string(machine *m, utf16 s)
 {
     uint32_t hash = 0;
     for (size_t i = 0; i < s.n && machine_walk(m, i); i++)
@@ -140,7 +140,7 @@ static uint32_t hash_string(machine *m, utf16 s)
     return hash;
 }
 
-static uint32_t hash_collection(machine *m, value of)
+static uint32_t co_fn hash_collection(machine *m, value of)
 {
     uint32_t hash = value_is_list(of), factor = value_is_list(of) ? 31 : 1;
     iterator it = iterator_of(m, of);
@@ -149,7 +149,7 @@ static uint32_t hash_collection(machine *m, value of)
     return hash;
 }
 
-static uint32_t hash_tuple(machine *m, const tuple *t)
+static uint32_t co_fn hash_tuple(machine *m, const tuple *t)
 {
     uint32_t hash = 31;
     for (unsigned i = 0; i < t->type->n_args && !m->stopped; i++)
@@ -157,7 +157,7 @@ static uint32_t hash_tuple(machine *m, const tuple *t)
     return hash;
 }
 
-static uint32_t hash_raw(machine *m, class_id id, bytes v)
+static uint32_t co_fn hash_raw(machine *m, class_id id, bytes v)
 {
     uint32_t hash = id != C_INET;
     int64_t parts[3];
@@ -175,7 +175,7 @@ static uint32_t hash_raw(machine *m, class_id id, bytes v)
     return hash;
 }
 
-static uint32_t hash_object(machine *m, value v)
+static uint32_t co_fn hash_object(machine *m, value v)
 {
     switch (family_of(v.id)) {
     case C_LIST:
@@ -197,7 +197,7 @@ static uint32_t hash_object(machine *m, value v)
     }
 }
 
-uint32_t value_hash(machine *m, value v)
+uint32_t co_fn value_hash(machine *m, value v)
 {
     if (v.id == C_BOOLEAN)
         return v.i ? 1231 : 1237;
@@ -221,14 +221,14 @@ static int order_of(int64_t a, int64_t b)
     return (a > b) - (a < b);
 }
 
-static int compare_strings(machine *m, utf16 a, utf16 b)
+static int co_fn compare_strings(machine *m, utf16 a, utf16 b)
 {
     size_t i = bytes_common(utf16_bytes(a), utf16_bytes(b)) / 2;
     machine_spend(m, i / 16);
     return i < a.n && i < b.n ? a.p[i] - b.p[i] : (int)a.n - (int)b.n;
 }
 
-static int compare_buffers(machine *m, bytes a, bytes b)
+static int co_fn compare_buffers(machine *m, bytes a, bytes b)
 {
     size_t i = bytes_common(a, b);
     machine_spend(m, i / 32);
@@ -241,7 +241,7 @@ static int compare_uuids(const uint8_t *a, const uint8_t *b)
     return order_of((int64_t)get_be64(a + half), (int64_t)get_be64(b + half));
 }
 
-int value_compare(machine *m, value a, value b)
+int co_fn value_compare(machine *m, value a, value b)
 {
     if (!value_check(m, a, C_COMPARABLE).id || !value_check(m, b, a.id).id)
         machine_null(m);

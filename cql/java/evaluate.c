@@ -2,7 +2,7 @@
 #include "cql/java/methods.h"
 #include "cql/java/tree.h"
 
-static value eval_binary(machine *m, const node *x)
+static value co_fn eval_binary(machine *m, const node *x)
 {
     value a = machine_eval(m, x->items[0]), b = machine_eval(m, x->items[1]);
     if (m->stopped)
@@ -13,20 +13,20 @@ static value eval_binary(machine *m, const node *x)
     return v.id ? v : machine_throw(m, C_ARITHMETIC, "/ by zero");
 }
 
-static utf16 eval_printed(machine *m, const node *x)
+static utf16 co_fn eval_printed(machine *m, const node *x)
 {
     value v = machine_eval(m, x);
     return m->stopped ? UTF16_EMPTY : value_print(m, v);
 }
 
-static value eval_concat(machine *m, const node *x)
+static value co_fn eval_concat(machine *m, const node *x)
 {
     utf16 s = eval_printed(m, x->items[0]);
     utf16_add(m, &s, eval_printed(m, x->items[1]));
     return value_string(m, s);
 }
 
-static value eval_assignment(machine *m, const node *x)
+static value co_fn eval_assignment(machine *m, const node *x)
 {
     value *variable = &m->locals[x->local->slot], before = *variable;
     value v = machine_eval(m, x->items[0]);
@@ -35,7 +35,7 @@ static value eval_assignment(machine *m, const node *x)
     return x->postfix ? before : v;
 }
 
-static value eval_call(machine *m, const node *x)
+static value co_fn eval_call(machine *m, const node *x)
 {
     value args[ARGUMENTS_MAX];
     unsigned flags = x->method->flags;
@@ -49,7 +49,7 @@ static value eval_call(machine *m, const node *x)
     return x->method->run(m, &(invocation){args, x->n, x->method->variant, x->type});
 }
 
-static value eval_unary(machine *m, const node *x)
+static value co_fn eval_unary(machine *m, const node *x)
 {
     value v = machine_eval(m, x->items[0]);
     if (m->stopped)
@@ -73,7 +73,7 @@ static value eval_unary(machine *m, const node *x)
     }
 }
 
-value machine_eval(machine *m, const node *x)
+value co_fn machine_eval(machine *m, const node *x)
 {
     if (!machine_spend(m, x->kind == N_CONVERT || x->implicit ? 1 : STEP))
         return NIL;

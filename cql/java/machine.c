@@ -20,7 +20,7 @@ value machine_raise(machine *m, value exception)
     return NIL;
 }
 
-value machine_throw(machine *m, class_id exception, const char *format, ...)
+value co_fn machine_throw(machine *m, class_id exception, const char *format, ...)
 {
     va_list ap;
     utf16 message = UTF16_EMPTY;
@@ -104,7 +104,7 @@ static void count_time(machine *m)
 }
 
 /* Time in which others run, or in which the request waits for memory, does not count. */
-static void pause_for(machine *m, size_t size)
+static void co_fn pause_for(machine *m, size_t size)
 {
     if (!m->ended)
         count_time(m);
@@ -116,7 +116,7 @@ static void pause_for(machine *m, size_t size)
     m->since_ns = machine_clock_ns(m);
 }
 
-bool machine_reserve(machine *m, size_t size)
+bool co_fn machine_reserve(machine *m, size_t size)
 {
     if (m->arena->used + size > MEMORY_MAX)
         end_call(m, "it takes too much memory");
@@ -125,19 +125,19 @@ bool machine_reserve(machine *m, size_t size)
     return machine_spend(m, size / 256);
 }
 
-void *machine_alloc(machine *m, size_t size)
+void *co_fn machine_alloc(machine *m, size_t size)
 {
     return machine_reserve(m, size) ? arena_alloc(m->arena, size + !size) : NULL;
 }
 
-void machine_check(machine *m)
+void co_fn machine_check(machine *m)
 {
     if (m->arena->used > MEMORY_MAX)
         end_call(m, "it takes too much memory");
     pause_for(m, 0);
 }
 
-bool machine_enter(machine *m)
+bool co_fn machine_enter(machine *m)
 {
     if (m->nested == NESTED_MAX)
         end_call(m, "it takes too much memory");
@@ -161,7 +161,7 @@ void script_warn_slow(exec *x)
 
 /* ---- the call ---- */
 
-static bytes run_call(machine *m, const bytes *args)
+static bytes co_fn run_call(machine *m, const bytes *args)
 {
     const function_def *f = m->script->function;
     for (unsigned i = 0; i < f->as.n_args; i++)

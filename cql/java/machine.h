@@ -61,7 +61,7 @@ enum { STEP = 8, WORK_INTERVAL = 1024 * STEP, MEMORY_MAX = 64 << 20 };
 /* ---- machine.c ---- */
 
 /* These return NIL, and keep an earlier reason to stop. */
-value machine_throw(machine *m, class_id exception, const char *format, ...)
+value co_fn machine_throw(machine *m, class_id exception, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 value machine_raise(machine *m, value exception);
 value machine_null(machine *m);
@@ -69,9 +69,9 @@ value machine_null(machine *m);
 value machine_give_up(machine *m, class_id exception, const char *why);
 int64_t machine_clock_ns(const machine *m);
 /* Reads the clock, applies the limits and yields. */
-void machine_check(machine *m);
+void co_fn machine_check(machine *m);
 /* This and the next three return false when the machine has stopped. */
-static inline bool machine_spend(machine *m, size_t work)
+static inline bool co_fn machine_spend(machine *m, size_t work)
 {
     m->work += work;
     if (m->work >= WORK_INTERVAL)
@@ -79,16 +79,16 @@ static inline bool machine_spend(machine *m, size_t work)
     return !m->stopped;
 }
 /* Call it for each index i in a loop over characters. */
-static inline bool machine_walk(machine *m, size_t i)
+static inline bool co_fn machine_walk(machine *m, size_t i)
 {
     return i % 4096 != 4095 || machine_spend(m, 256);
 }
 /* Call it before other code allocates in the arena. */
-bool machine_reserve(machine *m, size_t size);
+bool co_fn machine_reserve(machine *m, size_t size);
 /* Enters a nested collection, which may contain itself. Decrement m->nested to leave it. */
-bool machine_enter(machine *m);
+bool co_fn machine_enter(machine *m);
 /* Returns memory that is not zeroed, or NULL if the machine has stopped. */
-void *machine_alloc(machine *m, size_t size);
+void *co_fn machine_alloc(machine *m, size_t size);
 
 /* ---- operators.c: primitive values ---- */
 
@@ -169,20 +169,20 @@ uint32_t utf16_next(utf16 s, size_t *i);
 /* Returns the number of units, 1 or 2. */
 unsigned utf16_encode(uint32_t code_point, uint16_t *out);
 /* Appending to the result of the last append takes amortized constant time a unit. */
-bool utf16_add(machine *m, utf16 *to, utf16 more);
-bool utf16_add_char(machine *m, utf16 *to, uint32_t code_point);
-bool utf16_add_utf8(machine *m, utf16 *to, bytes more);
-bool utf16_add_ascii(machine *m, utf16 *to, const char *more);
+bool co_fn utf16_add(machine *m, utf16 *to, utf16 more);
+bool co_fn utf16_add_char(machine *m, utf16 *to, uint32_t code_point);
+bool co_fn utf16_add_utf8(machine *m, utf16 *to, bytes more);
+bool co_fn utf16_add_ascii(machine *m, utf16 *to, const char *more);
 /* A lone surrogate becomes '?', as in the JDK. */
-bytes utf16_to_utf8(machine *m, utf16 s);
+bytes co_fn utf16_to_utf8(machine *m, utf16 s);
 /* Returns the beginning of s, for a message. */
-const char *utf16_excerpt(machine *m, utf16 s);
+const char *co_fn utf16_excerpt(machine *m, utf16 s);
 
 /* ---- print.c, reals.c ---- */
 
 enum { PRIMITIVE_TEXT_MAX = 40, REAL_PRINT_WORK = 32 * STEP };
 /* As String.valueOf. */
-utf16 value_print(machine *m, value v);
+utf16 co_fn value_print(machine *m, value v);
 utf16 primitive_print(value v, uint16_t out[PRIMITIVE_TEXT_MAX]);
 void real_print(value v, char out[PRIMITIVE_TEXT_MAX]);
 /* Returns false if the JDK prints an address or other state that is not in the value. */
@@ -191,13 +191,13 @@ bool class_is_printable(class_id c);
 /* ---- compare.c ---- */
 
 /* As Objects.equals, Objects.hashCode and Comparable.compareTo. */
-bool value_equal(machine *m, value a, value b);
-uint32_t value_hash(machine *m, value v);
-int value_compare(machine *m, value a, value b);
+bool co_fn value_equal(machine *m, value a, value b);
+uint32_t co_fn value_hash(machine *m, value v);
+int co_fn value_compare(machine *m, value a, value b);
 /* A cast of a reference. */
-value value_check(machine *m, value v, class_id to);
+value co_fn value_check(machine *m, value v, class_id to);
 
 /* ---- values.c ---- */
 
-value value_of_cql(machine *m, const type *t, bytes v);
-bytes value_to_cql(machine *m, const type *t, value v);
+value co_fn value_of_cql(machine *m, const type *t, bytes v);
+bytes co_fn value_to_cql(machine *m, const type *t, value v);

@@ -10,7 +10,7 @@ typedef struct invocation {
     const java_type *returns;
 } invocation;
 
-#define METHOD(name) value name(machine *m __attribute__((unused)), const invocation *c)
+#define METHOD(name) value co_fn name(machine *m __attribute__((unused)), const invocation *c)
 #define SELF c->args[0]
 #define LAST c->args[c->n - 1]
 
@@ -58,7 +58,7 @@ enum { M_POW, M_ATAN2, M_HYPOT };
 value real_parse(const char *text, class_id id);
 /* Returns the value of a digit in any Unicode script, or -1 if c is not a digit. */
 int digit_value(uint16_t c);
-value number_malformed(machine *m, utf16 s);
+value co_fn number_malformed(machine *m, utf16 s);
 METHOD(run_number_value);
 METHOD(run_new_box);
 METHOD(run_parse);
@@ -71,18 +71,18 @@ METHOD(run_extreme);
 
 /* ---- big.c, big_text.c ---- */
 enum { BIG_MOD = O_REMAINDER + 1 };
-value big_of_cql(machine *m, class_id id, bytes v);
-bytes big_to_cql(machine *m, value v);
-value big_convert(machine *m, value v, class_id primitive);
-int big_compare(machine *m, value a, value b);
-bool big_equal(machine *m, value a, value b);
-uint32_t big_hash(machine *m, value v);
-void big_print(machine *m, value v, utf16 *out);
+value co_fn big_of_cql(machine *m, class_id id, bytes v);
+bytes co_fn big_to_cql(machine *m, value v);
+value co_fn big_convert(machine *m, value v, class_id primitive);
+int co_fn big_compare(machine *m, value a, value b);
+bool co_fn big_equal(machine *m, value a, value b);
+uint32_t co_fn big_hash(machine *m, value v);
+void co_fn big_print(machine *m, value v, utf16 *out);
 METHOD(run_big);
 METHOD(run_new_big);
 
 /* ---- dates.c ---- */
-void date_format(machine *m, value date, utf16 *out); /* toString of Date and LocalDate */
+void co_fn date_format(machine *m, value date, utf16 *out); /* toString of Date and LocalDate */
 /* Returns why the pattern is not supported, or NULL if it is supported. */
 const char *format_unsupported(utf16 pattern);
 METHOD(run_clock);
@@ -132,7 +132,7 @@ METHOD(run_view);
 METHOD(run_entry);
 
 /* ---- tuples.c ---- */
-value tuple_field(machine *m, const tuple *t, unsigned i);
+value co_fn tuple_field(machine *m, const tuple *t, unsigned i);
 METHOD(run_get_field);
 METHOD(run_set_field);
 METHOD(run_is_null);

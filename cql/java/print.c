@@ -3,7 +3,7 @@
 
 #include "cql/java/methods.h"
 
-static void print(machine *m, value v, utf16 *out);
+static void co_fn print(machine *m, value v, utf16 *out);
 
 bool class_is_printable(class_id c)
 {
@@ -27,14 +27,14 @@ utf16 primitive_print(value v, uint16_t out[PRIMITIVE_TEXT_MAX])
     return (utf16){out, n};
 }
 
-static void print_primitive(machine *m, value v, utf16 *out)
+static void co_fn print_primitive(machine *m, value v, utf16 *out)
 {
     uint16_t units[PRIMITIVE_TEXT_MAX];
     machine_spend(m, class_is_real(v.id) ? REAL_PRINT_WORK : STEP);
     utf16_add(m, out, primitive_print(v, units));
 }
 
-static void print_member(machine *m, value v, value of, utf16 *out)
+static void co_fn print_member(machine *m, value v, value of, utf16 *out)
 {
     if (value_same(v, of))
         utf16_add_ascii(m, out, class_extends(of.id, C_MAP) ? "(this Map)" : "(this Collection)");
@@ -42,14 +42,14 @@ static void print_member(machine *m, value v, value of, utf16 *out)
         print(m, v, out);
 }
 
-static void print_entry(machine *m, const entry *e, value of, utf16 *out)
+static void co_fn print_entry(machine *m, const entry *e, value of, utf16 *out)
 {
     print_member(m, e->key, of, out);
     utf16_add_char(m, out, '=');
     print_member(m, e->value, of, out);
 }
 
-static void print_collection(machine *m, value of, utf16 *out)
+static void co_fn print_collection(machine *m, value of, utf16 *out)
 {
     bool map = class_extends(of.id, C_MAP);
     iterator it = iterator_of(m, of);
@@ -67,7 +67,7 @@ static void print_collection(machine *m, value of, utf16 *out)
 
 /* ---- tuples and user types, whose fields are CQL literals ---- */
 
-static void print_quoted(machine *m, utf16 s, utf16 *out)
+static void co_fn print_quoted(machine *m, utf16 s, utf16 *out)
 {
     utf16_add_char(m, out, '\'');
     for (size_t i = 0; i < s.n && utf16_add_char(m, out, s.p[i]); i++)
@@ -76,9 +76,9 @@ static void print_quoted(machine *m, utf16 s, utf16 *out)
     utf16_add_char(m, out, '\'');
 }
 
-static void print_field(machine *m, const type *t, value v, utf16 *out);
+static void co_fn print_field(machine *m, const type *t, value v, utf16 *out);
 
-static void print_elements(machine *m, const type *t, value of, utf16 *out)
+static void co_fn print_elements(machine *m, const type *t, value of, utf16 *out)
 {
     iterator it = of.id ? iterator_of(m, of) : (iterator){of};
     value v;
@@ -92,7 +92,7 @@ static void print_elements(machine *m, const type *t, value of, utf16 *out)
     utf16_add_char(m, out, t->kind == TYPE_LIST ? ']' : '}');
 }
 
-static void print_field(machine *m, const type *t, value v, utf16 *out)
+static void co_fn print_field(machine *m, const type *t, value v, utf16 *out)
 {
     if (m->stopped)
         return;
@@ -115,7 +115,7 @@ static void print_field(machine *m, const type *t, value v, utf16 *out)
                                      type_cql_name(m->arena, t)));
 }
 
-static void print_tuple(machine *m, value v, utf16 *out)
+static void co_fn print_tuple(machine *m, value v, utf16 *out)
 {
     const type *t = v.tuple->type;
     utf16_add_char(m, out, v.id == C_UDT ? '{' : '(');
@@ -133,7 +133,7 @@ static void print_tuple(machine *m, value v, utf16 *out)
 
 /* ---- others ---- */
 
-static void print_address(machine *m, bytes address, utf16 *out)
+static void co_fn print_address(machine *m, bytes address, utf16 *out)
 {
     for (size_t i = 0; i < address.n; i += address.n == 4 ? 1 : 2)
         utf16_add_ascii(m, out,
@@ -142,7 +142,7 @@ static void print_address(machine *m, bytes address, utf16 *out)
                                                       get_be16(address.p + i)));
 }
 
-static void print_exception(machine *m, value e, utf16 *out)
+static void co_fn print_exception(machine *m, value e, utf16 *out)
 {
     const class_info *c = &java_classes[e.id];
     utf16_add_ascii(m, out,
@@ -151,7 +151,7 @@ static void print_exception(machine *m, value e, utf16 *out)
         utf16_add(m, out, *e.string);
 }
 
-static void print_object(machine *m, value v, utf16 *out)
+static void co_fn print_object(machine *m, value v, utf16 *out)
 {
     if (v.id == C_BIG_INTEGER || v.id == C_BIG_DECIMAL)
         big_print(m, v, out);
@@ -178,7 +178,7 @@ static void print_object(machine *m, value v, utf16 *out)
             arena_printf(m->arena, "toString of %s is not supported", java_classes[v.id].name));
 }
 
-static void print(machine *m, value v, utf16 *out)
+static void co_fn print(machine *m, value v, utf16 *out)
 {
     if (!v.id || v.id == C_STRING || v.id == C_BUILDER) {
         utf16_add(m, out, value_print(m, v));
@@ -190,7 +190,7 @@ static void print(machine *m, value v, utf16 *out)
     }
 }
 
-utf16 value_print(machine *m, value v)
+utf16 co_fn value_print(machine *m, value v)
 {
     utf16 out = UTF16_EMPTY;
     if (!v.id || v.id == C_STRING || v.id == C_BUILDER)

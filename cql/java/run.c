@@ -5,14 +5,14 @@
 /* How a statement completes. F_LEAVE: by return, or because the machine has stopped. */
 typedef enum flow { F_NEXT, F_BREAK, F_CONTINUE, F_LEAVE } flow;
 
-static flow run(machine *m, const node *x);
+static flow co_fn run(machine *m, const node *x);
 
-static bool holds(machine *m, const node *condition)
+static bool co_fn holds(machine *m, const node *condition)
 {
     return machine_eval(m, condition).i && !m->stopped;
 }
 
-static flow run_from(machine *m, const node *block, unsigned at)
+static flow co_fn run_from(machine *m, const node *block, unsigned at)
 {
     flow f = F_NEXT;
     while (at < block->n && f == F_NEXT)
@@ -20,7 +20,7 @@ static flow run_from(machine *m, const node *block, unsigned at)
     return f;
 }
 
-static flow run_loop(machine *m, const node *x)
+static flow co_fn run_loop(machine *m, const node *x)
 {
     for (bool first = x->kind == N_DO; first || holds(m, x->items[0]); first = false) {
         flow f = run(m, x->items[1]);
@@ -31,7 +31,7 @@ static flow run_loop(machine *m, const node *x)
     return F_NEXT;
 }
 
-static flow run_each(machine *m, const node *x)
+static flow co_fn run_each(machine *m, const node *x)
 {
     value of = machine_eval(m, x->items[0]);
     if (!of.id)
@@ -47,7 +47,7 @@ static flow run_each(machine *m, const node *x)
     return F_NEXT;
 }
 
-static flow run_try(machine *m, const node *x)
+static flow co_fn run_try(machine *m, const node *x)
 {
     flow f = run(m, x->items[0]);
     if (!m->stopped || m->ended || !class_extends(m->thrown.id, x->local->type->id))
@@ -57,7 +57,7 @@ static flow run_try(machine *m, const node *x)
     return run(m, x->items[1]);
 }
 
-static flow run_switch(machine *m, const node *x)
+static flow co_fn run_switch(machine *m, const node *x)
 {
     const node *cases = x->items[1];
     unsigned start = cases->n;
@@ -76,7 +76,7 @@ static flow run_switch(machine *m, const node *x)
     return f == F_BREAK ? F_NEXT : f;
 }
 
-static flow dispatch(machine *m, const node *x)
+static flow co_fn dispatch(machine *m, const node *x)
 {
     value v;
     switch (x->kind) {
@@ -116,13 +116,13 @@ static flow dispatch(machine *m, const node *x)
     }
 }
 
-static flow run(machine *m, const node *x)
+static flow co_fn run(machine *m, const node *x)
 {
     flow f = x && machine_spend(m, 1) ? dispatch(m, x) : F_NEXT;
     return m->stopped ? F_LEAVE : f;
 }
 
-void machine_run(machine *m, const node *body)
+void co_fn machine_run(machine *m, const node *body)
 {
     run(m, body);
 }

@@ -38,7 +38,7 @@ unsigned utf16_encode(uint32_t code_point, uint16_t *out)
 }
 
 /* Makes s the last string of an allocation that has so many free units. */
-static bool make_room(machine *m, utf16 *s, size_t more)
+static bool co_fn make_room(machine *m, utf16 *s, size_t more)
 {
     if (s->spare && s->spare->start == s->p + s->n &&
         (size_t)(s->spare->end - s->spare->start) >= more)
@@ -59,7 +59,7 @@ static void extend(utf16 *s, size_t n)
     s->spare->start += n;
 }
 
-bool utf16_add(machine *m, utf16 *to, utf16 more)
+bool co_fn utf16_add(machine *m, utf16 *to, utf16 more)
 {
     if (more.n && make_room(m, to, more.n)) {
         memcpy(to->spare->start, more.p, 2 * more.n);
@@ -68,13 +68,13 @@ bool utf16_add(machine *m, utf16 *to, utf16 more)
     return machine_spend(m, 1 + more.n / 128);
 }
 
-bool utf16_add_char(machine *m, utf16 *to, uint32_t code_point)
+bool co_fn utf16_add_char(machine *m, utf16 *to, uint32_t code_point)
 {
     uint16_t units[2];
     return utf16_add(m, to, (utf16){units, utf16_encode(code_point, units)});
 }
 
-bool utf16_add_utf8(machine *m, utf16 *to, bytes more)
+bool co_fn utf16_add_utf8(machine *m, utf16 *to, bytes more)
 {
     if (!more.n || !make_room(m, to, more.n))
         return !m->stopped;
@@ -87,7 +87,7 @@ bool utf16_add_utf8(machine *m, utf16 *to, bytes more)
     return machine_spend(m, 1 + more.n % 4096 / 16);
 }
 
-bool utf16_add_ascii(machine *m, utf16 *to, const char *more)
+bool co_fn utf16_add_ascii(machine *m, utf16 *to, const char *more)
 {
     return utf16_add_utf8(m, to, bytes_str(more));
 }
@@ -103,7 +103,7 @@ static size_t put_utf8(uint8_t *out, uint32_t c)
     return n;
 }
 
-bytes utf16_to_utf8(machine *m, utf16 s)
+bytes co_fn utf16_to_utf8(machine *m, utf16 s)
 {
     size_t most = s.n, n = 0;
     for (size_t i = 0; i < s.n && machine_walk(m, i); i++)
@@ -114,7 +114,7 @@ bytes utf16_to_utf8(machine *m, utf16 s)
     return out ? bytes_of(out, n) : BYTES_EMPTY;
 }
 
-const char *utf16_excerpt(machine *m, utf16 s)
+const char *co_fn utf16_excerpt(machine *m, utf16 s)
 {
     enum { UNITS_MAX = 1000 };
     return arena_str(m->arena,

@@ -66,6 +66,6 @@ struct script {
     unsigned n_slots; /* the arguments first */
 };
 
-value machine_eval(machine *m, const node *x);
+value co_fn machine_eval(machine *m, const node *x);
 /* Runs the body and sets the machine's result. */
-void machine_run(machine *m, const node *body);
+void co_fn machine_run(machine *m, const node *body);

@@ -7,7 +7,7 @@
 
 /* ---- from CQL ---- */
 
-static value tuple_of(machine *m, const type *t, bytes v)
+static value co_fn tuple_of(machine *m, const type *t, bytes v)
 {
     elements it;
     tuple *out = arena_new(m->arena, tuple);
@@ -19,7 +19,7 @@ static value tuple_of(machine *m, const type *t, bytes v)
     return (value){class_of_cql(t), .tuple = out};
 }
 
-static value collection_of(machine *m, const type *t, bytes v)
+static value co_fn collection_of(machine *m, const type *t, bytes v)
 {
     elements it;
     bytes element;
@@ -55,7 +55,7 @@ bool script_is_null(const type *t, bytes v)
     return !v.p || (!v.n && class_of_cql(t) != C_STRING && class_of_cql(t) != C_BUFFER);
 }
 
-value value_of_cql(machine *m, const type *t, bytes v)
+value co_fn value_of_cql(machine *m, const type *t, bytes v)
 {
     class_id id = class_of_cql(t);
     utf16 s = UTF16_EMPTY;
@@ -85,14 +85,14 @@ value value_of_cql(machine *m, const type *t, bytes v)
 
 /* ---- to CQL ---- */
 
-static bytes mismatch(machine *m, const type *t, value v)
+static bytes co_fn mismatch(machine *m, const type *t, value v)
 {
     machine_throw(m, C_INVALID_TYPE, "%s is not a %.200s", java_classes[v.id].name,
                   type_cql_name(m->arena, t));
     return BYTES_NULL;
 }
 
-static bytes validated(machine *m, const type *t, bytes v)
+static bytes co_fn validated(machine *m, const type *t, bytes v)
 {
     err_info *err = m->x->rq.err;
     if (machine_spend(m, v.n / 16) && type_validate_input(t, v, err) < 0) {
@@ -103,7 +103,7 @@ static bytes validated(machine *m, const type *t, bytes v)
     return v;
 }
 
-static bytes build(machine *m, const type *t, bytes *parts, size_t n)
+static bytes co_fn build(machine *m, const type *t, bytes *parts, size_t n)
 {
     size_t size = 0;
     for (size_t i = 0; i < n && !m->stopped; i++)
@@ -116,14 +116,14 @@ static bytes build(machine *m, const type *t, bytes *parts, size_t n)
     return built;
 }
 
-static bytes element_to(machine *m, const type *t, value v)
+static bytes co_fn element_to(machine *m, const type *t, value v)
 {
     if (!v.id)
         machine_null(m);
     return m->stopped ? BYTES_NULL : value_to_cql(m, t, v);
 }
 
-static bytes collection_to(machine *m, const type *t, value v)
+static bytes co_fn collection_to(machine *m, const type *t, value v)
 {
     bool map = t->kind == TYPE_MAP;
     size_t n = 0;
@@ -143,7 +143,7 @@ static bytes collection_to(machine *m, const type *t, value v)
     return build(m, t, parts, n);
 }
 
-static bytes tuple_to(machine *m, const type *t, value v)
+static bytes co_fn tuple_to(machine *m, const type *t, value v)
 {
     const type *own = v.tuple->type;
     bool same = own->n_args == t->n_args;
@@ -153,7 +153,7 @@ static bytes tuple_to(machine *m, const type *t, value v)
 }
 
 /* A stored body, or a raw collection, may give a number of another class than that of t. */
-static bytes number_to(machine *m, const type *t, value v)
+static bytes co_fn number_to(machine *m, const type *t, value v)
 {
     class_id id = class_of_cql(t);
     if (class_is_real(id))
@@ -164,7 +164,7 @@ static bytes number_to(machine *m, const type *t, value v)
     return number_of_integer(m->arena, v.i, t->kind == TYPE_TIME ? TYPE_BIGINT : t->kind);
 }
 
-bytes value_to_cql(machine *m, const type *t, value v)
+bytes co_fn value_to_cql(machine *m, const type *t, value v)
 {
     class_id id = class_of_cql(t);
     if (!v.id || !machine_spend(m, STEP))

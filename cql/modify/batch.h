@@ -12,7 +12,7 @@ struct batch_plan {
     bool conditional;
 };
 
-int compile_batch(compiler *c, const ast_batch *ast, const batch_plan **ret);
+int co_fn compile_batch(compiler *c, const ast_batch *ast, const batch_plan **ret);
 int co_fn execute_batch(exec *x, const batch_plan *p, cql_result *ret);
 unsigned batch_key_markers(const batch_plan *p, arena *a, const uint16_t **ret);
 
@@ -42,5 +42,5 @@ int co_fn batch_run_by_paxos(exec *x, const bound_batch *b, cql_result *ret);
 int co_fn batch_merge(exec *x, const bound_modify *entries, unsigned n, mutation *m);
 /* For a transaction (statement/transact.h). batch_add_partitions adds the entries' partitions, and
  * batch_mutations then builds one mutation for each partition. */
-int batch_add_partitions(exec *x, bound_modify *entries, unsigned n);
+int co_fn batch_add_partitions(exec *x, bound_modify *entries, unsigned n);
 int co_fn batch_mutations(exec *x, const bound_modify *entries, unsigned n, mutations *ret);

@@ -31,7 +31,8 @@ static int no_multicell(compiler *c, const ast_assignment *as, const column *col
                    col->name, op, value, col->name);
 }
 
-static int compile_count(compiler *c, const ast_assignment *as, const column *col, modify_plan *p)
+static int co_fn compile_count(compiler *c, const ast_assignment *as, const column *col,
+                               modify_plan *p)
 {
     if (as->kind == AST_SET_PREPEND)
         return err_set(c->rq.err, ERR_INVALID,
@@ -44,8 +45,8 @@ static int compile_count(compiler *c, const ast_assignment *as, const column *co
 
 /* Of a number or a text. Only a statement with conditions, or in a transaction, knows the value
  * that it changes. */
-static int compile_increment(compiler *c, const ast_assignment *as, const column *col,
-                             modify_plan *p)
+static int co_fn compile_increment(compiler *c, const ast_assignment *as, const column *col,
+                                   modify_plan *p)
 {
     type_kind k = col->type->kind;
     bool is_text = k == TYPE_TEXT || k == TYPE_ASCII, adds = as->kind != AST_SET_SUBTRACT;
@@ -60,8 +61,8 @@ static int compile_increment(compiler *c, const ast_assignment *as, const column
 }
 
 /* column = column + value and its relatives. */
-static int compile_arithmetic(compiler *c, const ast_assignment *as, const column *col,
-                              bool conditional, modify_plan *p)
+static int co_fn compile_arithmetic(compiler *c, const ast_assignment *as, const column *col,
+                                    bool conditional, modify_plan *p)
 {
     const type *t = col->type;
     if (!bytes_eq(as->other.name, as->column.name))
@@ -114,7 +115,7 @@ static int check_assigned_element(compiler *c, const column *col, bool deleting)
 }
 
 /* What stands in brackets: an index of a list, else a key. */
-static int compile_key(compiler *c, const ast_term *key, const column *col, const term **ret)
+static int co_fn compile_key(compiler *c, const ast_term *key, const column *col, const term **ret)
 {
     type_kind kind = col->type->kind;
     const char *name = kind == TYPE_LIST ? "idx" : kind == TYPE_SET ? "value" : "key";
@@ -122,7 +123,8 @@ static int compile_key(compiler *c, const ast_term *key, const column *col, cons
                         arena_printf(c->rq.arena, "%s(%s)", name, col->name), ret);
 }
 
-int compile_assignment(compiler *c, const ast_assignment *as, bool conditional, modify_plan *p)
+int co_fn compile_assignment(compiler *c, const ast_assignment *as, bool conditional,
+                             modify_plan *p)
 {
     const column *col;
     unsigned field;
@@ -167,7 +169,7 @@ int compile_assignment(compiler *c, const ast_assignment *as, bool conditional, 
     }
 }
 
-int compile_deletion(compiler *c, const ast_deletion *d, modify_plan *p)
+int co_fn compile_deletion(compiler *c, const ast_deletion *d, modify_plan *p)
 {
     const column *col;
     unsigned field;

@@ -22,7 +22,7 @@ static int refuse(compiler *c, const statement *part, const char *why)
                    ast_statement_name(part->ast), line, column);
 }
 
-static int check_mode(compiler *c, const statement *part)
+static int co_fn check_mode(compiler *c, const statement *part)
 {
     return table_is_transactional(part->table)
                ? pace_check(&c->pace, &c->rq, part->table->n_columns)
@@ -32,7 +32,7 @@ static int check_mode(compiler *c, const statement *part)
                      "options)");
 }
 
-static int compile_read(compiler *c, statement *part)
+static int co_fn compile_read(compiler *c, statement *part)
 {
     const ast_select *ast = part->ast->select;
     if (ast->order_by.n)
@@ -56,7 +56,7 @@ static bool may_be_one(const term *limit)
            (limit->kind != TERM_CONST || (limit->value.n == 4 && get_be32(limit->value.p) == 1));
 }
 
-static int compile_let(compiler *c, const ast_let *ast, statement *part)
+static int co_fn compile_let(compiler *c, const ast_let *ast, statement *part)
 {
     if (map_put(&c->references->let_by_name, ast->name.name, part))
         return err_set(c->rq.err, ERR_INVALID,
@@ -78,7 +78,7 @@ static int compile_let(compiler *c, const ast_let *ast, statement *part)
                         "specified with equality operators");
 }
 
-static int compile_returning_select(compiler *c, statement *part, statement_info *ret)
+static int co_fn compile_returning_select(compiler *c, statement *part, statement_info *ret)
 {
     int r = compile_read(c, part);
     if (r < 0)
@@ -92,7 +92,7 @@ static int compile_returning_select(compiler *c, statement *part, statement_info
                         "elements must be always specified with equality operators");
 }
 
-static int compile_write(compiler *c, statement *part)
+static int co_fn compile_write(compiler *c, statement *part)
 {
     if (ast_statement_is_conditional(part->ast))
         return refuse(c, part, "Updates within transactions may not specify their own conditions");
@@ -127,7 +127,7 @@ static const char *name_of(const ast_term *ast, const reference *r, arena *a)
     return kept;
 }
 
-static int compile_returned(compiler *c, const ast_selectors *ast, statement_info *ret)
+static int co_fn compile_returned(compiler *c, const ast_selectors *ast, statement_info *ret)
 {
     column_spec *specs = arena_array(c->rq.arena, column_spec, ast->n);
     for (unsigned i = 0, index; i < ast->n; i++) {
@@ -147,7 +147,7 @@ static int compile_returned(compiler *c, const ast_selectors *ast, statement_inf
 
 /* ---- IF ---- */
 
-static int compile_test(compiler *c, const ast_test *ast, transaction_test *ret)
+static int co_fn compile_test(compiler *c, const ast_test *ast, transaction_test *ret)
 {
     *ret = (transaction_test){ast->reference->kind == AST_COLUMN, .op = ast->op,
                               .value_first = ast->value_first};
@@ -190,7 +190,8 @@ static transaction_plan *plan_new(compiler *c, const ast_transaction *ast, const
     return p;
 }
 
-static int compile_parts(compiler *c, const ast_transaction *ast, transaction_plan *p, statement *s)
+static int co_fn compile_parts(compiler *c, const ast_transaction *ast, transaction_plan *p,
+                               statement *s)
 {
     int r = 0;
     for (unsigned i = 0; i < p->n_lets && r == 0; i++)
@@ -217,7 +218,7 @@ static void choose_routing_key(const compiler *c, const statement *last, stateme
     ret->key_indexes = last->info.key_indexes;
 }
 
-int compile_transaction(compiler *c, const ast_transaction *ast, statement *s)
+int co_fn compile_transaction(compiler *c, const ast_transaction *ast, statement *s)
 {
     if (!ast->select && !ast->returned.n && !ast->writes.n)
         return err_set(c->rq.err, ERR_INVALID, "Transaction contains no reads or writes");

@@ -27,6 +27,6 @@ struct transaction_plan {
     transaction_test *tests;
 };
 
-int compile_transaction(compiler *c, const ast_transaction *ast, statement *s);
+int co_fn compile_transaction(compiler *c, const ast_transaction *ast, statement *s);
 /* Whether the value of a reference comes from a masked column. */
 bool reference_is_masked(const transaction_plan *p, const reference *r);

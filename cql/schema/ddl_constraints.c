@@ -114,8 +114,8 @@ static int check_pair(ddl_step *s, const column_draft *col, const constraint *x,
                         pair_text(s, col, x, y));
 }
 
-int ddl_set_constraints(ddl_step *s, const table_draft *t, const ast_constraints *ast,
-                        column_draft *col)
+int co_fn ddl_set_constraints(ddl_step *s, const table_draft *t, const ast_constraints *ast,
+                              column_draft *col)
 {
     arena *a = s->rq->arena;
     col->checks = NULL;

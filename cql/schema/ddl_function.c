@@ -163,8 +163,8 @@ static int find_part(ddl_step *s, const keyspace *ks, const signature *as, const
                           ks->name, signature_text(as, s->rq->arena));
 }
 
-static int check_initial(ddl_step *s, const ast_create_aggregate *ast, aggregate_def *g,
-                         const function_def *state, const char *ks)
+static int co_fn check_initial(ddl_step *s, const ast_create_aggregate *ast, aggregate_def *g,
+                               const function_def *state, const char *ks)
 {
     compiler c = {.q = s->d->q, .schema = s->now->schema, .keyspace = "", .rq = *s->rq};
     const term *value;
@@ -180,8 +180,8 @@ static int check_initial(ddl_step *s, const ast_create_aggregate *ast, aggregate
                          g->as.name, ks, state->as.name);
 }
 
-static int read_parts(ddl_step *s, const ast_create_aggregate *ast, const keyspace *ks,
-                      aggregate_def *g)
+static int co_fn read_parts(ddl_step *s, const ast_create_aggregate *ast, const keyspace *ks,
+                            aggregate_def *g)
 {
     const function_def *state, *final = NULL;
     const type **args = arena_array(s->rq->arena, const type *, g->as.n_args + 1);
@@ -205,7 +205,7 @@ static int read_parts(ddl_step *s, const ast_create_aggregate *ast, const keyspa
     return check_initial(s, ast, g, state, ks->name);
 }
 
-int ddl_create_aggregate(ddl_step *s)
+int co_fn ddl_create_aggregate(ddl_step *s)
 {
     const ast_create_aggregate *ast = s->d->ast->create_aggregate;
     const keyspace *ks;

@@ -277,7 +277,7 @@ static int refuse_duplicate(const ddl_step *s, const wanted_index *w, const inde
                    equal->name);
 }
 
-int ddl_create_index(ddl_step *s)
+int co_fn ddl_create_index(ddl_step *s)
 {
     const ast_create_index *ast = s->d->ast->create_index;
     const keyspace *ks;

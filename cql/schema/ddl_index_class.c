@@ -28,7 +28,7 @@ static int refuse(const ddl_step *s, const char *why)
 
 /* ScyllaDB keeps an index in a materialized view, and takes the options of that view. They must be
  * valid here too. An index always has synchronous updates. */
-static int read_view_properties(ddl_step *s, const ast_properties *given)
+static int co_fn read_view_properties(ddl_step *s, const ast_properties *given)
 {
     arena *a = s->rq->arena;
     ast_property *idle = arena_array(a, ast_property, given->n);
@@ -120,7 +120,7 @@ static const char *find_extension(const index_class *c, options given)
     return c->only_vectors ? "vector_index" : NULL;
 }
 
-int ddl_read_index_class(ddl_step *s, const ast_create_index *ast, index_class *ret)
+int co_fn ddl_read_index_class(ddl_step *s, const ast_create_index *ast, index_class *ret)
 {
     const char *class = ast->using_class.p ? arena_str(s->rq->arena, ast->using_class) : NULL;
     *ret = (index_class){.only_vectors = class && !strcasecmp(class, "vector_index")};

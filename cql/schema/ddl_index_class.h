@@ -9,4 +9,4 @@ typedef struct index_class {
 } index_class;
 
 /* The results are in the request's arena. ERR_INVALID, ERR_CONFIG, ERR_SYNTAX. */
-int ddl_read_index_class(ddl_step *s, const ast_create_index *ast, index_class *ret);
+int co_fn ddl_read_index_class(ddl_step *s, const ast_create_index *ast, index_class *ret);

@@ -8,8 +8,8 @@
 /* ---- which function is meant ---- */
 
 /* exact: the function's argument must be frozen if and only if the column is. */
-static fit function_fits(compiler *c, const ast_term *ast, const type *column_type,
-                         const signature *s, bool exact)
+static fit co_fn function_fits(compiler *c, const ast_term *ast, const type *column_type,
+                               const signature *s, bool exact)
 {
     if (!bytes_eq_str(ast->function->name, s->name) || s->n_args != ast->items.n + 1 ||
         !(exact ? type_is_same_declaration : type_has_same_structure)(s->args[0], column_type))
@@ -23,8 +23,8 @@ static fit function_fits(compiler *c, const ast_term *ast, const type *column_ty
 }
 
 /* Leaves m->user NULL if no function fits. */
-static int find_user_mask(compiler *c, const ast_term *ast, const type *column_type, bool exact,
-                          mask *m)
+static int co_fn find_user_mask(compiler *c, const ast_term *ast, const type *column_type,
+                                bool exact, mask *m)
 {
     const keyspace *ks = schema_keyspace(c->schema, c->keyspace);
     unsigned n = 0;
@@ -51,7 +51,7 @@ static int find_native_mask(compiler *c, const ast_term *ast, const type *column
     return r;
 }
 
-static int find_mask(compiler *c, const ast_term *ast, const column_draft *col, mask *m)
+static int co_fn find_mask(compiler *c, const ast_term *ast, const column_draft *col, mask *m)
 {
     const bytes ks = ast->function->keyspace, name = ast->function->name;
     const char *text = ast_term_text(ast, c->rq.arena);
@@ -97,8 +97,8 @@ static int check_result(compiler *c, const ast_term *ast, const column_draft *co
                    type_cql_name(a, col->type));
 }
 
-static int compile_argument(compiler *c, const ast_term *ast, const mask *m, unsigned i,
-                            const term **ret)
+static int co_fn compile_argument(compiler *c, const ast_term *ast, const mask *m, unsigned i,
+                                  const term **ret)
 {
     arena *a = c->rq.arena;
     const ast_term *given = ast->items.at[i - 1];
@@ -116,7 +116,7 @@ static int compile_argument(compiler *c, const ast_term *ast, const mask *m, uns
 
 /* A native mask is run once, which checks its arguments. Without arguments there is nothing to
  * check, and the default value of a vector can be very large. */
-static int evaluate_arguments(ddl_step *s, compiler *c, const ast_term *ast, mask *m)
+static int co_fn evaluate_arguments(ddl_step *s, compiler *c, const ast_term *ast, mask *m)
 {
     exec x = {.q = c->q, .rq = c->rq, .now_us = s->now->now_us, .now_s = s->now->now_s};
     bytes *args = arena_array(c->rq.arena, bytes, m->as.n_args), masked;
@@ -132,7 +132,7 @@ static int evaluate_arguments(ddl_step *s, compiler *c, const ast_term *ast, mas
     return r < 0 || m->user || m->as.n_args == 1 ? r : function_apply(m->native, &x, args, &masked);
 }
 
-int ddl_set_mask(ddl_step *s, const table_draft *t, const ast_term *ast, column_draft *col)
+int co_fn ddl_set_mask(ddl_step *s, const table_draft *t, const ast_term *ast, column_draft *col)
 {
     compiler c = {.q = s->d->q, .schema = s->now->schema, .keyspace = t->keyspace, .rq = *s->rq};
     mask m = {0};

@@ -3,7 +3,7 @@
 #include "cql/schema/ddl.h"
 
 /* Sets the mask of a column of t, or removes it if ast is NULL. */
-int ddl_set_mask(ddl_step *s, const table_draft *t, const ast_term *ast, column_draft *col);
+int co_fn ddl_set_mask(ddl_step *s, const table_draft *t, const ast_term *ast, column_draft *col);
 /* Checks that the columns of t may be masked. */
 int ddl_check_masking(const ddl_step *s, const table_draft *t);
 /* Checks the masks of a new table whose columns are copied from another table. */

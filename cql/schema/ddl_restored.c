@@ -16,7 +16,7 @@ static uuid marked_id(ddl_step *s, const table_draft *t)
 }
 
 /* The statement has all options but those of Thrift. */
-static int read_options(ddl_step *s, const ast_create_table *ast, table_options *o)
+static int co_fn read_options(ddl_step *s, const ast_create_table *ast, table_options *o)
 {
     const table_options *original = &s->d->additions.original->options;
     *o = table_options_default;
@@ -27,7 +27,7 @@ static int read_options(ddl_step *s, const ast_create_table *ast, table_options 
     return r;
 }
 
-int ddl_draft_restored(ddl_step *s, const ast_create_table *ast, table_draft *t)
+int co_fn ddl_draft_restored(ddl_step *s, const ast_create_table *ast, table_draft *t)
 {
     const table *original = s->d->additions.original;
     table_draft_of(original, s->rq->arena, t);

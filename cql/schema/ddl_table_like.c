@@ -148,7 +148,7 @@ static void drop_annotations(table_draft *t, annotation_kind kind)
         t->columns[i].annotations.text[kind] = NULL;
 }
 
-int ddl_create_table_like(ddl_step *s)
+int co_fn ddl_create_table_like(ddl_step *s)
 {
     const ast_create_table *ast = s->d->ast->create_table;
     const char *name = arena_str(s->rq->arena, ast->name.name);

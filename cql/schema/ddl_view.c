@@ -260,7 +260,7 @@ static bool is_constant(const term *t)
 }
 
 /* Evaluated once: the view stores the value. */
-static int constant(wanted_view *w, const restriction *r, unsigned i, bytes *ret)
+static int co_fn constant(wanted_view *w, const restriction *r, unsigned i, bytes *ret)
 {
     exec x = {.q = w->s->d->q, .rq = *w->s->rq};
     if (!is_constant(r->values[i]))
@@ -275,7 +275,7 @@ static int constant(wanted_view *w, const restriction *r, unsigned i, bytes *ret
 }
 
 /* != and NOT IN: the ranges around the values. Returns their number. */
-static unsigned ranges_around(const restriction *r, bytes *values, view_range *ret)
+static unsigned co_fn ranges_around(const restriction *r, bytes *values, view_range *ret)
 {
     unsigned n = r->n_values > 1 ? restriction_sort(r, values, r->n_values) : r->n_values;
     for (unsigned i = 0; i <= n; i++)
@@ -284,7 +284,7 @@ static unsigned ranges_around(const restriction *r, bytes *values, view_range *r
     return n + 1;
 }
 
-static int condition_of(wanted_view *w, const restriction *r, view_condition *ret)
+static int co_fn condition_of(wanted_view *w, const restriction *r, view_condition *ret)
 {
     view_range *ranges = arena_array(w->s->rq->arena, view_range, r->n_values + 1);
     bytes *values = arena_array(w->s->rq->arena, bytes, r->n_values + 1);
@@ -307,7 +307,7 @@ static int condition_of(wanted_view *w, const restriction *r, view_condition *re
 }
 
 /* What is left when no column of a key is null. */
-static int compile_conditions_of(wanted_view *w, const ast_relations *left)
+static int co_fn compile_conditions_of(wanted_view *w, const ast_relations *left)
 {
     arena *a = w->s->rq->arena;
     compiler c = {.q = w->s->d->q,
@@ -326,7 +326,7 @@ static int compile_conditions_of(wanted_view *w, const ast_relations *left)
     return r;
 }
 
-static int read_where(wanted_view *w)
+static int co_fn read_where(wanted_view *w)
 {
     arena *a = w->s->rq->arena;
     ast_relations left = {.at = arena_array(a, ast_relation, w->ast->where.n + 1)};
@@ -367,7 +367,8 @@ static int check_rate_limits(ddl_step *s, const table_options *o)
                : 0;
 }
 
-static int view_properties(ddl_step *s, const ast_properties *given, table_options *o, uuid *ret_id)
+static int co_fn view_properties(ddl_step *s, const ast_properties *given, table_options *o,
+                                 uuid *ret_id)
 {
     int r = table_properties(s, given, o, ret_id);
     return r == 0 && o->capture.enabled
@@ -375,7 +376,7 @@ static int view_properties(ddl_step *s, const ast_properties *given, table_optio
                : r;
 }
 
-static int view_options(wanted_view *w)
+static int co_fn view_options(wanted_view *w)
 {
     ddl_step *s = w->s;
     w->draft.options = table_options_default;
@@ -439,7 +440,7 @@ static int check_taken(const wanted_view *w, const keyspace *ks)
     return w->ast->if_not_exists ? 1 : ddl_table_exists(w->s, ks->name, w->name);
 }
 
-int ddl_create_view(ddl_step *s)
+int co_fn ddl_create_view(ddl_step *s)
 {
     const keyspace *ks;
     wanted_view w = {.s = s, .ast = s->d->ast->create_view};
@@ -487,7 +488,7 @@ static int find_view(ddl_step *s, const ast_name *name, bool if_exists, const ta
                                        "Materialized view '%s.%s' doesn't exist", ks, view);
 }
 
-int ddl_alter_view(ddl_step *s)
+int co_fn ddl_alter_view(ddl_step *s)
 {
     const ast_alter *ast = s->d->ast->alter_view;
     const table *t;

@@ -89,7 +89,7 @@ static int decide_drop_table(ddl_step *s)
     return r < 0 ? r : ddl_remove_table(s, t);
 }
 
-static int decide_alter_keyspace(ddl_step *s)
+static int co_fn decide_alter_keyspace(ddl_step *s)
 {
     keyspace_draft ks = *((draft_ddl *)s->d)->ks;
     const keyspace *old = NULL;

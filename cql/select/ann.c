@@ -22,7 +22,7 @@ const ast_order *ann_ordering(const ast_select *ast)
     return NULL;
 }
 
-static int compile_ordering(compiler *c, const ast_select *ast, select_plan *p)
+static int co_fn compile_ordering(compiler *c, const ast_select *ast, select_plan *p)
 {
     const ast_order *order = ann_ordering(ast), *last = &ast->order_by.at[ast->order_by.n - 1];
     const column *col;
@@ -84,7 +84,7 @@ static int check_clauses(compiler *c, const ast_select *ast, const select_plan *
     return 0;
 }
 
-int compile_ann(compiler *c, const ast_select *ast, select_plan *p)
+int co_fn compile_ann(compiler *c, const ast_select *ast, select_plan *p)
 {
     int r = compile_ordering(c, ast, p);
     /* A missing index is reported first, because ALLOW FILTERING would not help. */
@@ -140,7 +140,7 @@ static int check_request(selection *s)
                : guard_use(x, GUARD_SCATTERED_INDEX);
 }
 
-static int bind_vector(selection *s, bytes *ret)
+static int co_fn bind_vector(selection *s, bytes *ret)
 {
     exec *x = s->x;
     const index_def *ix = s->p->ann_index;

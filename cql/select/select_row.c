@@ -44,7 +44,7 @@ const read_command *select_row_plan(const select_plan *p, arena *a)
 }
 
 /* The command has no slices afterwards if no row can match. */
-static int bind_command(exec *x, const select_plan *p, read_command *c)
+static int co_fn bind_command(exec *x, const select_plan *p, read_command *c)
 {
     bool all;
     c->partitioner = coordinator_info(x->q->c)->partitioner;

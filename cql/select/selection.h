@@ -54,7 +54,7 @@ typedef struct selection {
 } selection;
 
 /* Evaluates the bound values, the limits, the partitions and the position to resume from. */
-int selection_begin(selection *s);
+int co_fn selection_begin(selection *s);
 
 /* Returns v, copied to the request's arena if it was read into temporary memory. */
 static inline bytes selection_keep(const selection *s, bytes v)
@@ -68,13 +68,14 @@ int co_fn selection_expect(selection *s, size_t rows);
 /* Takes rows from a partition that was read, until the selection has enough. Sets *ret_more if
  * further rows follow. The cells of dropped columns must have been removed. `unfinished` means that
  * the next read may return more of the partition. */
-int selection_take(selection *s, const partition *part, bool unfinished, arena *a, bool *ret_more);
+int co_fn selection_take(selection *s, const partition *part, bool unfinished, arena *a,
+                         bool *ret_more);
 /* The values of a plain plan without static columns, for the partition's first row. */
 int co_fn selection_project(exec *x, const select_plan *p, const partition *part, bytes *out);
 bool selection_any_live_row(const partition *part, int64_t now_s);
 /* Call it after the last row. Produces the result row of the open group, or of the aggregate over
  * all rows. */
-int selection_end(selection *s);
+int co_fn selection_end(selection *s);
 
 /* ---- slice_window.c ---- */
 /* Whether the command reads so many slices of one partition that a page may need only some. */

@@ -48,7 +48,8 @@ static int co_fn selection_add(selection *s, bytes **ret)
 }
 
 /* Cells and wanted columns are both sorted by id: one walk. */
-static void project_cells(const row_values *v, const row *r, const cell_targets *wanted, bytes *out)
+static void co_fn project_cells(const row_values *v, const row *r, const cell_targets *wanted,
+                                bytes *out)
 {
     const cell *c = NULL, *end = NULL;
     if (r && r->n_cells)
@@ -75,7 +76,7 @@ static void project_cells(const row_values *v, const row *r, const cell_targets 
     }
 }
 
-static void project_row(const select_plan *p, const row_values *v, bytes *out)
+static void co_fn project_row(const select_plan *p, const row_values *v, bytes *out)
 {
     for (unsigned i = 0; i < p->keys.n; i++) {
         const cell_target *t = &p->keys.at[i];
@@ -92,8 +93,8 @@ static void project_row(const select_plan *p, const row_values *v, bytes *out)
 }
 
 /* Of a row, or at the end (states) of all. What is made lies in the row's memory. */
-static int value_of_row(exec *x, const term *t, const row_values *v, const aggregate_state *states,
-                        bytes *ret)
+static int co_fn value_of_row(exec *x, const term *t, const row_values *v,
+                              const aggregate_state *states, bytes *ret)
 {
     arena *own = x->rq.arena;
     *ret = BYTES_NULL;
@@ -106,15 +107,15 @@ static int value_of_row(exec *x, const term *t, const row_values *v, const aggre
 }
 
 /* The same, to stay: a constant in it may go with its statement. */
-static int selection_value(selection *s, const term *t, const row_values *v,
-                           const aggregate_state *states, bytes *ret)
+static int co_fn selection_value(selection *s, const term *t, const row_values *v,
+                                 const aggregate_state *states, bytes *ret)
 {
     int r = value_of_row(s->x, t, v, states, ret);
     return r < 0 ? r : keep_value(s, ret);
 }
 
 /* To the aggregates in a term; or, of a group's first row, its value. */
-static int selection_feed(selection *s, unsigned i, const row_values *v, bool first)
+static int co_fn selection_feed(selection *s, unsigned i, const row_values *v, bool first)
 {
     exec *x = s->x;
     const term *t = s->p->columns[i];
@@ -144,7 +145,7 @@ static int co_fn add_row(selection *s, const row_values *v)
     return r;
 }
 
-static int aggregate_row(selection *s, const row_values *v)
+static int co_fn aggregate_row(selection *s, const row_values *v)
 {
     for (unsigned i = 0; i < s->p->n_columns; i++) {
         int r = selection_feed(s, i, v, s->n_rows == 0);
@@ -158,7 +159,7 @@ static int aggregate_row(selection *s, const row_values *v)
 /* ---- GROUP BY ---- */
 
 /* What rows of one group have in common: clustering values, or the last made into another. */
-static int group_of(selection *s, const row_values *v, bytes *ret)
+static int co_fn group_of(selection *s, const row_values *v, bytes *ret)
 {
     const select_plan *p = s->p;
     unsigned n = p->group_columns;
@@ -180,7 +181,7 @@ static bool same_group(const selection *s, const bytes *group)
 
 /* The columns with aggregates, of all rows since their states were empty. Without any row the
  * others too, of nulls. */
-static int aggregate_values(selection *s, bool no_row, bytes *out)
+static int co_fn aggregate_values(selection *s, bool no_row, bytes *out)
 {
     const select_plan *p = s->p;
     arena *a = s->x->rq.arena;
@@ -197,7 +198,7 @@ static int aggregate_values(selection *s, bool no_row, bytes *out)
 }
 
 /* What the rows since the group began make. */
-static int close_group(selection *s)
+static int co_fn close_group(selection *s)
 {
     if (!s->group_open)
         return 0;
@@ -228,7 +229,7 @@ static bytes order_of(selection *s, const row_values *v)
     return order;
 }
 
-static int group_row(selection *s, const row_values *v, const bytes *group)
+static int co_fn group_row(selection *s, const row_values *v, const bytes *group)
 {
     const select_plan *p = s->p;
     bool first = !s->group_open;
@@ -264,7 +265,7 @@ static int read_clustering(const select_plan *p, row_values *v, bytes *room, err
 }
 
 /* ret_stop: the row begins a group, and the one before it was the last that is wanted now. */
-static int take_grouped_row(selection *s, const row_values *v, bool *ret_stop)
+static int co_fn take_grouped_row(selection *s, const row_values *v, bool *ret_stop)
 {
     bytes *group = arena_array(v->a, bytes, s->p->group_columns + 1);
     int r = group_of(s, v, group);
@@ -277,7 +278,7 @@ static int take_grouped_row(selection *s, const row_values *v, bool *ret_stop)
 }
 
 /* A row that is there: filter, keep, count. ret_stop: see above. */
-static int take_selected_row(selection *s, row_values *v, bool *ret_stop)
+static int co_fn take_selected_row(selection *s, row_values *v, bool *ret_stop)
 {
     bytes room[8];
     int r = pace_check(&s->x->pace, &s->x->rq,
@@ -306,7 +307,7 @@ typedef struct taken {
     bool more; /* that were left for the next page */
 } taken;
 
-static int take_live_rows(selection *s, const partition *part, row_values *v, taken *ret)
+static int co_fn take_live_rows(selection *s, const partition *part, row_values *v, taken *ret)
 {
     *ret = (taken){0};
     for (uint32_t i = 0; i < part->n_rows; i++) {
@@ -351,8 +352,8 @@ static int split_key(const table *t, bytes key, bytes *parts, err_info *err)
 }
 
 /* Rows, or one row for the partition. ended: if there are none here, none follow. */
-static int take_partition_rows(selection *s, const partition *part, row_values *v, bool ended,
-                               bool *ret_more)
+static int co_fn take_partition_rows(selection *s, const partition *part, row_values *v, bool ended,
+                                     bool *ret_more)
 {
     taken rows = {0};
     bool stop;
@@ -369,7 +370,8 @@ static int take_partition_rows(selection *s, const partition *part, row_values *
     return take_selected_row(s, v, &stop);
 }
 
-int selection_take(selection *s, const partition *part, bool unfinished, arena *a, bool *ret_more)
+int co_fn selection_take(selection *s, const partition *part, bool unfinished, arena *a,
+                         bool *ret_more)
 {
     const table *t = s->p->table;
     bytes room[8];
@@ -421,7 +423,7 @@ int co_fn selection_project(exec *x, const select_plan *p, const partition *part
 
 /* ---- the end ---- */
 
-static int close_aggregate(selection *s)
+static int co_fn close_aggregate(selection *s)
 {
     bytes *rows = s->firsts;
     int r = aggregate_values(s, s->n_rows == 0, rows);
@@ -430,7 +432,7 @@ static int close_aggregate(selection *s)
     return r;
 }
 
-int selection_end(selection *s)
+int co_fn selection_end(selection *s)
 {
     if (s->p->aggregate)
         return close_aggregate(s);

@@ -44,4 +44,4 @@ int compile_writable_table(compiler *c, const ast_name *name, const table **ret)
  * compiled again. */
 void compile_pivot(compiler *c);
 /* Finds a column that CQL may name, or fails with ERR_INVALID "Undefined column name ...". */
-int compile_column(compiler *c, const ast_ident *name, const column **ret);
+int co_fn compile_column(compiler *c, const ast_ident *name, const column **ret);

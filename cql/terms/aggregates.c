@@ -47,7 +47,7 @@ static const char *add_big(const term *t, const aggregate_state *st, bytes v, ar
     return why ? why : decimal_add(a, before, change, ret);
 }
 
-static int add_number(const term *t, exec *x, aggregate_state *st, bytes v, arena *a)
+static int co_fn add_number(const term *t, exec *x, aggregate_state *st, bytes v, arena *a)
 {
     type_kind k = t->type->kind;
     bytes sum;
@@ -69,7 +69,7 @@ static int add_number(const term *t, exec *x, aggregate_state *st, bytes v, aren
 }
 
 /* Also when it is null. */
-static int feed_first(const term *t, exec *x, aggregate_state *st, arena *a)
+static int co_fn feed_first(const term *t, exec *x, aggregate_state *st, arena *a)
 {
     bytes v = BYTES_NULL;
     int r = st->count++ ? 0 : term_value(t->items[0], x, &v);
@@ -78,7 +78,7 @@ static int feed_first(const term *t, exec *x, aggregate_state *st, arena *a)
     return r;
 }
 
-int aggregate_add(const term *t, exec *x, aggregate_state *st, bytes v, arena *a)
+int co_fn aggregate_add(const term *t, exec *x, aggregate_state *st, bytes v, arena *a)
 {
     if (t->aggregate == AGG_SUM || t->aggregate == AGG_AVG)
         return add_number(t, x, st, v, a);
@@ -91,14 +91,14 @@ int aggregate_add(const term *t, exec *x, aggregate_state *st, bytes v, arena *a
     return pace_check(&x->pace, &x->rq, v.n);
 }
 
-static int feed(const term *t, exec *x, aggregate_state *st, arena *a)
+static int co_fn feed(const term *t, exec *x, aggregate_state *st, arena *a)
 {
     bytes v = BYTES_NULL;
     int r = t->n_items ? term_value(t->items[0], x, &v) : 0;
     return r < 0 || (t->n_items && !v.p) ? r : aggregate_add(t, x, st, v, a);
 }
 
-int aggregates_feed(const term *t, exec *x, aggregate_state *states, arena *a)
+int co_fn aggregates_feed(const term *t, exec *x, aggregate_state *states, arena *a)
 {
     int r = 0;
     if (t->kind == TERM_AGGREGATE && t->aggregate == AGG_FIRST)

@@ -20,12 +20,12 @@ static int co_fn half_of_map(const function *f, exec *x, bytes map, unsigned fir
     return 0;
 }
 
-int run_map_keys(const function *f, exec *x, const bytes *args, bytes *ret)
+int co_fn run_map_keys(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     return half_of_map(f, x, args[0], 0, ret);
 }
 
-int run_map_values(const function *f, exec *x, const bytes *args, bytes *ret)
+int co_fn run_map_values(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     return half_of_map(f, x, args[0], 1, ret);
 }
@@ -55,22 +55,22 @@ static int co_fn fold(const function *f, exec *x, aggregate_kind kind, bytes val
     return r;
 }
 
-int run_collection_min(const function *f, exec *x, const bytes *args, bytes *ret)
+int co_fn run_collection_min(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     return fold(f, x, AGG_MIN, args[0], ret);
 }
 
-int run_collection_max(const function *f, exec *x, const bytes *args, bytes *ret)
+int co_fn run_collection_max(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     return fold(f, x, AGG_MAX, args[0], ret);
 }
 
-int run_collection_sum(const function *f, exec *x, const bytes *args, bytes *ret)
+int co_fn run_collection_sum(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     return fold(f, x, AGG_SUM, args[0], ret);
 }
 
-int run_collection_avg(const function *f, exec *x, const bytes *args, bytes *ret)
+int co_fn run_collection_avg(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     return fold(f, x, AGG_AVG, args[0], ret);
 }

@@ -34,7 +34,7 @@ const type *function_cast_target(bytes name);
 bool function_is_classic(bytes name);
 
 /* Runs a resolved function. A null argument gives null, unless the function takes it. */
-int function_apply(const function *f, exec *x, const bytes *args, bytes *ret);
+int co_fn function_apply(const function *f, exec *x, const bytes *args, bytes *ret);
 
 /* Reports the error "... failed: <why>", for a function that cannot be applied to its arguments. */
 int function_fails(const function *f, exec *x, const char *why);

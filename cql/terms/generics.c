@@ -51,7 +51,7 @@ typedef struct generic {
     unsigned n_optional; /* the last parameters */
 } generic;
 
-static int run_to_json(const function *f, exec *x, const bytes *args, bytes *ret)
+static int co_fn run_to_json(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     json_text text;
     json_text_begin(&text, &x->rq);
@@ -230,10 +230,11 @@ int function_mask(const request *rq, bytes name, const type *column_type, unsign
 
 /* ---- from syntax ---- */
 
-static const type *infer_type(compiler *c, const ast_term *t);
+static const type *co_fn infer_type(compiler *c, const ast_term *t);
 
 /* Of every step-th item of a collection literal. Numbers take the widest type among them. */
-static const type *infer_items(compiler *c, const ast_terms *items, uint32_t first, uint32_t step)
+static const type *co_fn infer_items(compiler *c, const ast_terms *items, uint32_t first,
+                                     uint32_t step)
 {
     const type *found = NULL;
     for (uint32_t i = first; i < items->n; i += step) {
@@ -247,7 +248,7 @@ static const type *infer_items(compiler *c, const ast_terms *items, uint32_t fir
 }
 
 /* As term_type, but literals have a type too. */
-static const type *infer_type(compiler *c, const ast_term *t)
+static const type *co_fn infer_type(compiler *c, const ast_term *t)
 {
     const type *own = term_type(c, t), *key, *value;
     if (own)
@@ -287,7 +288,7 @@ static const char *argument_text(compiler *c, const ast_term *arg)
 }
 
 /* A column or a call has no type if it is wrong, and compiling it says why. */
-static int refuse_untyped(compiler *c, const generic *g, const ast_term *arg)
+static int co_fn refuse_untyped(compiler *c, const generic *g, const ast_term *arg)
 {
     const term *unused;
     if (!c->rq.err)
@@ -301,7 +302,7 @@ static int refuse_untyped(compiler *c, const generic *g, const ast_term *arg)
 }
 
 /* Whether a collection or user type is frozen does not change its values. */
-static bool fits_replacement(compiler *c, const ast_term *arg, const type *t)
+static bool co_fn fits_replacement(compiler *c, const ast_term *arg, const type *t)
 {
     type other = *t;
     other.frozen = !t->frozen && (type_is_collection(t) || t->kind == TYPE_UDT);
@@ -309,8 +310,8 @@ static bool fits_replacement(compiler *c, const ast_term *arg, const type *t)
 }
 
 /* f->types[i] comes as the type that the argument has by itself. */
-static int bind_argument(compiler *c, const generic *g, const ast_term *arg, unsigned i,
-                         function *f)
+static int co_fn bind_argument(compiler *c, const generic *g, const ast_term *arg, unsigned i,
+                               function *f)
 {
     const type *own = f->types[i];
     parameter p = g->parameters[i];
@@ -330,7 +331,7 @@ static int bind_argument(compiler *c, const generic *g, const ast_term *arg, uns
     return 0;
 }
 
-static int bind_call(compiler *c, const ast_term *t, function *f)
+static int co_fn bind_call(compiler *c, const ast_term *t, function *f)
 {
     const generic *g = find_generic(t->function->name);
     int r = begin_function(&c->rq, g, t->items.n, f);
@@ -349,7 +350,7 @@ static int bind_call(compiler *c, const ast_term *t, function *f)
 
 /* Binding asks for the type of an argument more than once, so nested calls would take exponential
  * time if the results were not kept. A failure is repeated only to get its message. */
-int resolve_generic(compiler *c, const ast_term *t, const type *to, function *ret)
+int co_fn resolve_generic(compiler *c, const ast_term *t, const type *to, function *ret)
 {
     uintptr_t key[] = {(uintptr_t)t, (uintptr_t)c->table, c->selecting};
     function *known = map_get(&c->generics, bytes_of(key, sizeof key));

@@ -64,7 +64,7 @@ static int co_fn default_of(exec *x, const type *t, bytes *ret)
     return r;
 }
 
-int run_mask_default(const function *f, exec *x, const bytes *args, bytes *ret)
+int co_fn run_mask_default(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     (void)args;
     return default_of(x, f->returns, ret);
@@ -128,12 +128,12 @@ static int co_fn mask_part(const function *f, exec *x, const bytes *args, bool i
     return 0;
 }
 
-int run_mask_inner(const function *f, exec *x, const bytes *args, bytes *ret)
+int co_fn run_mask_inner(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     return mask_part(f, x, args, true, ret);
 }
 
-int run_mask_outer(const function *f, exec *x, const bytes *args, bytes *ret)
+int co_fn run_mask_outer(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     return mask_part(f, x, args, false, ret);
 }
@@ -175,7 +175,7 @@ static const struct nettle_hash *find_hash(bytes name)
     return NULL;
 }
 
-int run_mask_hash(const function *f, exec *x, const bytes *args, bytes *ret)
+int co_fn run_mask_hash(const function *f, exec *x, const bytes *args, bytes *ret)
 {
     bytes value = args[0], name = f->n_args == 2 && args[1].p ? args[1] : BYTES_LIT("SHA-256");
     const struct nettle_hash *hash = find_hash(name);

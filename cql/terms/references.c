@@ -26,7 +26,7 @@ int compile_let_name(compiler *c, const ast_term *ast, unsigned *ret)
     return 0;
 }
 
-static int resolve_column(compiler *c, const ast_term *ast, reference *ret)
+static int co_fn resolve_column(compiler *c, const ast_term *ast, reference *ret)
 {
     int r = compile_let_name(c, ast->items.at[0], &ret->let);
     if (r < 0)
@@ -52,8 +52,8 @@ static int resolve_field(compiler *c, const ast_term *ast, reference_step *step,
     return 0;
 }
 
-static int resolve_element(compiler *c, const ast_term *ast, reference_step *step,
-                           column_spec *spec)
+static int co_fn resolve_element(compiler *c, const ast_term *ast, reference_step *step,
+                                 column_spec *spec)
 {
     const type *t = step->of;
     if (!type_is_collection(t))
@@ -66,7 +66,7 @@ static int resolve_element(compiler *c, const ast_term *ast, reference_step *ste
                         &step->key);
 }
 
-static int resolve(compiler *c, const ast_term *ast, reference *ret)
+static int co_fn resolve(compiler *c, const ast_term *ast, reference *ret)
 {
     if (ast->kind != AST_FIELD &&
         (ast->kind != AST_ELEMENT || ast->items.at[0]->kind == AST_COLUMN))
@@ -84,7 +84,7 @@ static int resolve(compiler *c, const ast_term *ast, reference *ret)
                                   : resolve_element(c, ast, step, &ret->spec);
 }
 
-int compile_reference(compiler *c, const ast_term *ast, reference_use use, unsigned *ret)
+int co_fn compile_reference(compiler *c, const ast_term *ast, reference_use use, unsigned *ret)
 {
     references *all = c->references;
     const table *of_statement = c->table;
@@ -100,8 +100,8 @@ int compile_reference(compiler *c, const ast_term *ast, reference_use use, unsig
     return 0;
 }
 
-int compile_reference_as(compiler *c, const ast_term *ast, const type *type, const char *name,
-                         const term **ret)
+int co_fn compile_reference_as(compiler *c, const ast_term *ast, const type *type, const char *name,
+                               const term **ret)
 {
     term *t = term_new(c, TERM_REFERENCE, type, name);
     int r = compile_reference(c, ast, USE_WRITTEN, &t->marker);

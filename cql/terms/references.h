@@ -39,7 +39,7 @@ void references_add_columns(references *all, unsigned let, arena *a);
 /* The index of the LET that an AST_COLUMN names. */
 int compile_let_name(compiler *c, const ast_term *ast, unsigned *ret);
 /* Adds the reference to c->references, and sets *ret to its index. */
-int compile_reference(compiler *c, const ast_term *ast, reference_use use, unsigned *ret);
+int co_fn compile_reference(compiler *c, const ast_term *ast, reference_use use, unsigned *ret);
 /* Compiles a reference as a value that is written to a column of this type. */
-int compile_reference_as(compiler *c, const ast_term *ast, const type *type, const char *name,
-                         const term **ret);
+int co_fn compile_reference_as(compiler *c, const ast_term *ast, const type *type, const char *name,
+                               const term **ret);

@@ -116,9 +116,9 @@ typedef struct call {
     kinds args[FUNCTION_ARGS_MAX];
 } call;
 
-static kinds kinds_of(compiler *c, const ast_term *t);
+static kinds co_fn kinds_of(compiler *c, const ast_term *t);
 
-static int call_of(compiler *c, const ast_term *t, call *ret)
+static int co_fn call_of(compiler *c, const ast_term *t, call *ret)
 {
     const type *to;
     *ret = (call){.t = t};
@@ -322,7 +322,7 @@ static bool is_single(const call *k)
 }
 
 /* In a SELECT clause what is wrong with an argument is told first. */
-static int check_inner(compiler *c, const ast_term *t)
+static int co_fn check_inner(compiler *c, const ast_term *t)
 {
     const term *unused;
     int r = 0;
@@ -334,7 +334,7 @@ static int check_inner(compiler *c, const ast_term *t)
     return r;
 }
 
-int resolve_function(compiler *c, const ast_term *t, const type *to, const function **ret)
+int co_fn resolve_function(compiler *c, const ast_term *t, const type *to, const function **ret)
 {
     call k;
     function *f = arena_new(c->rq.arena, function);
@@ -374,7 +374,7 @@ static kinds kinds_of_type(const type *t)
 
 /* Where a type is wanted, operands take what makes it. What is wrong with a call is told when its
  * turn comes: until then it fits. */
-static kinds kinds_of_call(compiler *c, const ast_term *t)
+static kinds co_fn kinds_of_call(compiler *c, const ast_term *t)
 {
     call k;
     function f;
@@ -393,7 +393,7 @@ static kinds kinds_of_call(compiler *c, const ast_term *t)
     return out;
 }
 
-static kinds kinds_of(compiler *c, const ast_term *t)
+static kinds co_fn kinds_of(compiler *c, const ast_term *t)
 {
     const type *type;
     pace_yield(&c->pace, t->raw.n);
@@ -430,7 +430,7 @@ const ast_term *term_as_map(compiler *c, const ast_term *t)
     return map;
 }
 
-static fit items_fit(compiler *c, const ast_term *t, const type *to)
+static fit co_fn items_fit(compiler *c, const ast_term *t, const type *to)
 {
     fit all = t->items.n ? FIT_EXACT : FIT_WEAK;
     for (uint32_t i = 0; i < t->items.n && all != FIT_NO; i++) {
@@ -447,7 +447,7 @@ static fit type_fits(const type *from, const type *to)
     return type_is_value_compatible(from, to) ? FIT_WEAK : FIT_NO;
 }
 
-bool term_is_parenthesized(compiler *c, const ast_term *t, const type *to)
+bool co_fn term_is_parenthesized(compiler *c, const ast_term *t, const type *to)
 {
     if (t->items.n != 1 || !type_has_fields(to))
         return t->items.n == 1;
@@ -458,7 +458,7 @@ bool term_is_parenthesized(compiler *c, const ast_term *t, const type *to)
                                    : term_fits(c, item, to) != FIT_NO;
 }
 
-fit term_fits(compiler *c, const ast_term *t, const type *to)
+fit co_fn term_fits(compiler *c, const ast_term *t, const type *to)
 {
     const type *by_itself;
     pace_yield(&c->pace, 0);

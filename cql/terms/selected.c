@@ -20,7 +20,7 @@ static bool takes_its_type(const ast_term *t)
     return t->kind <= AST_UDT;
 }
 
-int compile_selected(compiler *c, const ast_term *t, const type *wanted, const term **ret)
+int co_fn compile_selected(compiler *c, const ast_term *t, const type *wanted, const term **ret)
 {
     const type *type = term_type(c, t);
     if (!type)
@@ -35,7 +35,7 @@ int compile_selected(compiler *c, const ast_term *t, const type *wanted, const t
                    ast_term_text(t, c->rq.arena));
 }
 
-static bool casts_to_its_type(compiler *c, const ast_term *t)
+static bool co_fn casts_to_its_type(compiler *c, const ast_term *t)
 {
     const type *to, *from = t->kind == AST_CAST ? term_type(c, t->items.at[0]) : NULL;
     return from && from->kind <= TYPE_DURATION && compile_type(c, t->type, &to) == 0 &&
@@ -60,7 +60,7 @@ static const ast_term *as_syntax(compiler *c, const ast_term *t)
     return copy;
 }
 
-const ast_term *selected_without_casts(compiler *c, const ast_term *t)
+const ast_term *co_fn selected_without_casts(compiler *c, const ast_term *t)
 {
     const ast_term **items = arena_array(c->rq.arena, const ast_term *, t->items.n + 1);
     bool changed = false;
@@ -96,7 +96,7 @@ static const ast_term *whole_of(const ast_term *t)
 }
 
 /* Several cells have a list of times. */
-static const type *type_of_cell_info(compiler *c, const ast_term *t)
+static const type *co_fn type_of_cell_info(compiler *c, const ast_term *t)
 {
     const type *one = type_native(t->kind == AST_TTL ? TYPE_INT : TYPE_BIGINT);
     const ast_term *of = t->items.at[0];
@@ -107,7 +107,7 @@ static const type *type_of_cell_info(compiler *c, const ast_term *t)
     return several ? type_list(c->rq.arena, one, true) : one;
 }
 
-static int compile_cell_info(compiler *c, const ast_term *t, const term **ret)
+static int co_fn compile_cell_info(compiler *c, const ast_term *t, const term **ret)
 {
     static const struct {
         const char *name;
@@ -171,7 +171,7 @@ static int check_collection(compiler *c, const ast_term *t, const type *of, bool
 }
 
 /* of[key], of[from..to]. What stands in brackets is no part of the row. */
-static int compile_keys(compiler *c, const ast_term *t, const type *of, const term **items)
+static int co_fn compile_keys(compiler *c, const ast_term *t, const type *of, const term **items)
 {
     const char *name = arena_printf(c->rq.arena, "%s(%s)", of->kind == TYPE_MAP ? "key" : "value",
                                     ast_term_text(t->items.at[0], c->rq.arena));
@@ -184,7 +184,7 @@ static int compile_keys(compiler *c, const ast_term *t, const type *of, const te
     return r;
 }
 
-static int compile_part(compiler *c, const ast_term *t, const term **ret)
+static int co_fn compile_part(compiler *c, const ast_term *t, const term **ret)
 {
     term_kind kind = t->kind == AST_FIELD     ? TERM_FIELD
                      : t->kind == AST_ELEMENT ? TERM_ELEMENT
@@ -210,7 +210,7 @@ static const type *aggregate_type(aggregate_kind kind, const type *of)
     return kind == AGG_COUNT ? type_native(TYPE_BIGINT) : of;
 }
 
-static int compile_aggregate(compiler *c, const ast_term *t, aggregate_kind kind, term *out)
+static int co_fn compile_aggregate(compiler *c, const ast_term *t, aggregate_kind kind, term *out)
 {
     bytes name = t->function->name;
     if (kind == AGG_COUNT_ROWS)
@@ -239,7 +239,7 @@ static int compile_aggregate(compiler *c, const ast_term *t, aggregate_kind kind
     return 0;
 }
 
-static int compile_over_rows(compiler *c, const ast_term *t, const term **ret)
+static int co_fn compile_over_rows(compiler *c, const ast_term *t, const term **ret)
 {
     aggregate_kind kind =
         t->kind == AST_COUNT_ROWS ? AGG_COUNT_ROWS : aggregate_find(t->function->name);
@@ -252,7 +252,7 @@ static int compile_over_rows(compiler *c, const ast_term *t, const term **ret)
     return r;
 }
 
-int compile_selected_part(compiler *c, const ast_term *t, const term **ret)
+int co_fn compile_selected_part(compiler *c, const ast_term *t, const term **ret)
 {
     const column *col;
     int r;
@@ -279,7 +279,7 @@ int compile_selected_part(compiler *c, const ast_term *t, const term **ret)
 
 /* ---- types ---- */
 
-static const type *type_of_first(compiler *c, const ast_terms *items)
+static const type *co_fn type_of_first(compiler *c, const ast_terms *items)
 {
     const type *type = NULL;
     for (uint32_t i = 0; i < items->n && !type; i++)
@@ -288,7 +288,7 @@ static const type *type_of_first(compiler *c, const ast_terms *items)
 }
 
 /* Of one item in parentheses it is the item's. */
-static const type *type_of_tuple(compiler *c, const ast_terms *items)
+static const type *co_fn type_of_tuple(compiler *c, const ast_terms *items)
 {
     if (items->n > UINT16_MAX) /* no type has so many parts */
         return NULL;
@@ -303,7 +303,7 @@ static const type *type_of_tuple(compiler *c, const ast_terms *items)
     return items->n == 1 ? types[0] : type_tuple(c->rq.arena, types, items->n);
 }
 
-static const type *type_of_part(compiler *c, const ast_term *t)
+static const type *co_fn type_of_part(compiler *c, const ast_term *t)
 {
     const type *of = term_type(c, t->items.at[0]);
     int field = of && t->kind == AST_FIELD ? type_find_field(of, t->value) : 0;
@@ -314,7 +314,7 @@ static const type *type_of_part(compiler *c, const ast_term *t)
     return t->kind == AST_SLICE || !of->n_args ? of : of->args[of->n_args - 1];
 }
 
-static const type *type_of_call(compiler *c, const ast_term *t)
+static const type *co_fn type_of_call(compiler *c, const ast_term *t)
 {
     const function *f;
     if (term_is_user_call(c, t))
@@ -330,7 +330,7 @@ static const type *type_of_call(compiler *c, const ast_term *t)
                            : NULL;
 }
 
-static const type *find_type(compiler *c, const ast_term *t)
+static const type *co_fn find_type(compiler *c, const ast_term *t)
 {
     const column *col;
     const type *type;
@@ -367,7 +367,7 @@ static const type *find_type(compiler *c, const ast_term *t)
 }
 
 /* What is wrong with the term is told when it is compiled. */
-const type *term_type(compiler *c, const ast_term *t)
+const type *co_fn term_type(compiler *c, const ast_term *t)
 {
     err_info *err = c->rq.err;
     pace_yield(&c->pace, t->raw.n);

@@ -63,13 +63,13 @@ typedef struct term {
 /* ---- from syntax (terms.c) ---- */
 
 /* Compiles a value of the given type. `name` identifies it in messages and bind markers. */
-int compile_term(compiler *c, const ast_term *t, const type *type, const char *name,
-                 const term **ret);
+int co_fn compile_term(compiler *c, const ast_term *t, const type *type, const char *name,
+                       const term **ret);
 /* Compiles an integer for TTL, TIMESTAMP or LIMIT. Sets *ret to NULL if t is NULL. */
-int compile_int_term(compiler *c, const ast_term *t, type_kind kind, const char *name,
-                     const term **ret);
+int co_fn compile_int_term(compiler *c, const ast_term *t, type_kind kind, const char *name,
+                           const term **ret);
 /* For INSERT JSON: these compile the JSON object, and the term that extracts one column from it. */
-int compile_json_source(compiler *c, const ast_term *t, const term **ret);
+int co_fn compile_json_source(compiler *c, const ast_term *t, const term **ret);
 const term *term_of_json(compiler *c, const term *source, const column *col, bool default_unset);
 
 term *term_new(compiler *c, term_kind kind, const type *type, const char *name);
@@ -79,29 +79,29 @@ const term **term_items(compiler *c, term *t, unsigned n);
 /* ---- selected.c ---- */
 /* Compiles a selector. The term has its own type if it has one, and otherwise `wanted`, which may
  * be NULL. */
-int compile_selected(compiler *c, const ast_term *t, const type *wanted, const term **ret);
+int co_fn compile_selected(compiler *c, const ast_term *t, const type *wanted, const term **ret);
 /* Removes the CASTs to a type that the term already has. They do nothing, and do not appear in
  * column names. */
-const ast_term *selected_without_casts(compiler *c, const ast_term *t);
+const ast_term *co_fn selected_without_casts(compiler *c, const ast_term *t);
 /* Rewrites a term such as `v + sum(w)` so that v comes from the first row, as it does when it is
  * selected alone. */
 const term *selected_with_firsts(compiler *c, const term *t);
 /* Compiles a column, a part of one, or a function over rows. */
-int compile_selected_part(compiler *c, const ast_term *t, const term **ret);
+int co_fn compile_selected_part(compiler *c, const ast_term *t, const term **ret);
 const term *term_of_column(compiler *c, const column *col);
 /* Whether t is a column with a cell for each element or field, or a slice of such a column. */
 bool selected_is_multicell(const term *t);
 /* The type that a term has by itself, or NULL: literals, null and markers take any that fits. */
-const type *term_type(compiler *c, const ast_term *t);
+const type *co_fn term_type(compiler *c, const ast_term *t);
 
 /* ---- resolve.c ---- */
 
 /* Whether a term is assignable to a type. FIT_EXACT means that the term has this type by itself. */
 typedef enum fit { FIT_NO, FIT_WEAK, FIT_EXACT } fit;
-fit term_fits(compiler *c, const ast_term *t, const type *to);
+fit co_fn term_fits(compiler *c, const ast_term *t, const type *to);
 /* Whether a tuple literal is just one value of this type in parentheses, and not its first field.
  */
-bool term_is_parenthesized(compiler *c, const ast_term *t, const type *to);
+bool co_fn term_is_parenthesized(compiler *c, const ast_term *t, const type *to);
 /* Reinterprets {a: b} as a map whose keys are columns. In a SELECT clause, such a map parses as a
  * user type literal. */
 const ast_term *term_as_map(compiler *c, const ast_term *t);
@@ -123,21 +123,21 @@ bool term_is_from_json(const ast_term *t);
 bool term_names_native(const ast_term *t);
 /* Resolves a call for a result of type `to`, or of any type if `to` is NULL. Returns ERR_INVALID if
  * no function or several functions match. */
-int resolve_function(compiler *c, const ast_term *t, const type *to, const function **ret);
+int co_fn resolve_function(compiler *c, const ast_term *t, const type *to, const function **ret);
 /* The same for a call whose name is function_is_generic (generics.c). */
-int resolve_generic(compiler *c, const ast_term *t, const type *to, function *ret);
+int co_fn resolve_generic(compiler *c, const ast_term *t, const type *to, function *ret);
 /* Returns ERR_INVALID if there is no function of that name. */
 int resolve_name(compiler *c, const ast_term *t);
 
 /* ---- to values ---- */
 
-int term_eval(const term *t, exec *x, bytes *ret);
+int co_fn term_eval(const term *t, exec *x, bytes *ret);
 /* Evaluates a selector on x->row. The result may point into the row. */
-int selected_eval(const term *t, exec *x, bytes *ret);
+int co_fn selected_eval(const term *t, exec *x, bytes *ret);
 /* Evaluates the kinds from TERM_WRITETIME to TERM_ROW_TTL. */
-int write_times_eval(const term *t, exec *x, bytes *ret);
+int co_fn write_times_eval(const term *t, exec *x, bytes *ret);
 /* The value; may be null or unset. Bound values are checked against the type. */
-static inline int term_value(const term *t, exec *x, bytes *ret)
+static inline int co_fn term_value(const term *t, exec *x, bytes *ret)
 {
     if (t->kind == TERM_CONST) {
         *ret = t->value;
@@ -160,18 +160,18 @@ typedef struct aggregate_state {
     size_t cap;
 } aggregate_state;
 /* Feeds x->row to the aggregates in t. Values that are kept are allocated in `a`. */
-int aggregates_feed(const term *t, exec *x, aggregate_state *states, arena *a);
+int co_fn aggregates_feed(const term *t, exec *x, aggregate_state *states, arena *a);
 /* Feeds one native aggregate with a value. */
-int aggregate_add(const term *t, exec *x, aggregate_state *st, bytes v, arena *a);
+int co_fn aggregate_add(const term *t, exec *x, aggregate_state *st, bytes v, arena *a);
 /* Copies v, which may point into the row, to the state's own memory as st->best. */
 void aggregate_keep(aggregate_state *st, bytes v, arena *a);
 bytes aggregate_result(const term *t, const aggregate_state *st, arena *a);
 
 /* Evaluates a term in a condition on a column. Fails with Cassandra's error message if the value is
  * null or unset. */
-int term_key_value(const term *t, exec *x, bytes *ret);
+int co_fn term_key_value(const term *t, exec *x, bytes *ret);
 /* The items of a list that a marker gives to IN, some of which may be null. *ret_list is
  * null or unset where there is none. */
-int term_list(const term *t, exec *x, bytes *ret_list, unsigned *ret_n, bytes **ret);
+int co_fn term_list(const term *t, exec *x, bytes *ret_list, unsigned *ret_n, bytes **ret);
 /* Evaluates an integer term. Sets *ret to `otherwise` if there is no value (null or unset). */
-int term_int(const term *t, exec *x, int64_t otherwise, int64_t *ret);
+int co_fn term_int(const term *t, exec *x, int64_t otherwise, int64_t *ret);

@@ -2,7 +2,7 @@
 
 #include "model/type/calendar.h"
 
-int compile_timeouts(compiler *c, statement *s)
+int co_fn compile_timeouts(compiler *c, statement *s)
 {
     const ast_terms *given = &s->ast->timeouts;
     const term **all = arena_array(c->rq.arena, const term *, given->n + 1);
@@ -16,7 +16,7 @@ int compile_timeouts(compiler *c, statement *s)
     return r;
 }
 
-static int read_timeout(exec *x, const term *t, int64_t *ret_us)
+static int co_fn read_timeout(exec *x, const term *t, int64_t *ret_us)
 {
     enum { MONTHS, DAYS, NANOSECONDS };
     bytes v;
@@ -37,7 +37,7 @@ static int read_timeout(exec *x, const term *t, int64_t *ret_us)
     return 0;
 }
 
-int exec_apply_timeouts(exec *x, const statement *s)
+int co_fn exec_apply_timeouts(exec *x, const statement *s)
 {
     for (unsigned i = 0; i < s->n_timeouts; i++) {
         int64_t us = 0;

@@ -8,6 +8,6 @@
 #pragma once
 #include "cql/terms/term.h"
 
-int compile_timeouts(compiler *c, statement *s);
+int co_fn compile_timeouts(compiler *c, statement *s);
 /* Sets the request's deadline from a statement that is bound to x->values. */
-int exec_apply_timeouts(exec *x, const statement *s);
+int co_fn exec_apply_timeouts(exec *x, const statement *s);

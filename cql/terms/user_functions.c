@@ -39,7 +39,7 @@ static bool names_user_function(compiler *c, const ast_term *t)
     return false;
 }
 
-const ast_term *user_call_named(compiler *c, const ast_term *t)
+const ast_term *co_fn user_call_named(compiler *c, const ast_term *t)
 {
     if (!term_is_user_call(c, t) || t->function->keyspace.p)
         return t;
@@ -54,7 +54,7 @@ const ast_term *user_call_named(compiler *c, const ast_term *t)
 
 /* An argument fits whether it is frozen or not. deep: its fields may be frozen too, as are the
  * collections in a frozen user type. */
-static fit argument_fits(compiler *c, const ast_term *t, const type *want, bool deep)
+static fit co_fn argument_fits(compiler *c, const ast_term *t, const type *want, bool deep)
 {
     fit fit = term_fits(c, t, want);
     if (fit != FIT_NO || (!type_is_collection(want) && want->kind != TYPE_UDT))
@@ -64,7 +64,7 @@ static fit argument_fits(compiler *c, const ast_term *t, const type *want, bool 
     return term_fits(c, t, &other);
 }
 
-static fit arguments_fit(compiler *c, const ast_term *t, const signature *s, bool deep)
+static fit co_fn arguments_fit(compiler *c, const ast_term *t, const signature *s, bool deep)
 {
     fit all = s->n_args == t->items.n ? FIT_EXACT : FIT_NO;
     for (unsigned i = 0; i < s->n_args && all != FIT_NO; i++) {
@@ -81,7 +81,7 @@ typedef struct meant {
     unsigned n;
 } meant;
 
-static void consider(compiler *c, const ast_term *t, bool deep, meant *m, const meant *one)
+static void co_fn consider(compiler *c, const ast_term *t, bool deep, meant *m, const meant *one)
 {
     const signature *s = one->function ? &one->function->as : &one->aggregate->as;
     fit fit = has_name(s, t) ? arguments_fit(c, t, s, deep) : FIT_NO;
@@ -92,7 +92,7 @@ static void consider(compiler *c, const ast_term *t, bool deep, meant *m, const 
     m->n = fit == FIT_EXACT ? UINT32_MAX : n;
 }
 
-static meant choose(compiler *c, const ast_term *t, bool deep)
+static meant co_fn choose(compiler *c, const ast_term *t, bool deep)
 {
     meant m = {0};
     const keyspace *ks = keyspace_of(c, t);
@@ -111,7 +111,7 @@ typedef struct resolved {
 
 /* Every overload asks for the types of the arguments, so nested calls would take exponential time
  * if the answers were not kept. */
-static meant resolve(compiler *c, const ast_term *t)
+static meant co_fn resolve(compiler *c, const ast_term *t)
 {
     resolved fresh = {.key = {(uintptr_t)t, (uintptr_t)c->table, c->selecting}};
     resolved *known = map_get(&c->calls, bytes_of(fresh.key, sizeof fresh.key));
@@ -127,7 +127,7 @@ static meant resolve(compiler *c, const ast_term *t)
     return known->meant;
 }
 
-bool term_is_user_call(compiler *c, const ast_term *t)
+bool co_fn term_is_user_call(compiler *c, const ast_term *t)
 {
     if (t->kind != AST_FUNCTION || bytes_eq_str(t->function->keyspace, "system") ||
         !names_user_function(c, t))
@@ -137,7 +137,7 @@ bool term_is_user_call(compiler *c, const ast_term *t)
     return !function_is_classic(t->function->name) && resolve(c, t).n > 0;
 }
 
-const type *user_call_type(compiler *c, const ast_term *t)
+const type *co_fn user_call_type(compiler *c, const ast_term *t)
 {
     meant m = resolve(c, t);
     return m.function ? m.function->returns : m.aggregate ? m.aggregate->returns : NULL;
@@ -179,7 +179,7 @@ static int refuse(compiler *c, const ast_term *t, unsigned n)
 /* ---- from syntax ---- */
 
 /* A body is compiled once for a statement, however often that calls it. */
-static int compile_script(compiler *c, const function_def *f, const script **ret)
+static int co_fn compile_script(compiler *c, const function_def *f, const script **ret)
 {
     bytes key = bytes_of(&f, sizeof f);
     *ret = map_get(&c->scripts, key);
@@ -196,7 +196,7 @@ static int compile_script(compiler *c, const function_def *f, const script **ret
     return request_checkpoint(&c->rq);
 }
 
-static int compile_arguments(compiler *c, const ast_term *t, const signature *s, term *out)
+static int co_fn compile_arguments(compiler *c, const ast_term *t, const signature *s, term *out)
 {
     const term **items = term_items(c, out, s->n_args);
     int r = 0;
@@ -211,7 +211,7 @@ static int compile_arguments(compiler *c, const ast_term *t, const signature *s,
 }
 
 /* Terms are parsed where they stand in statements. */
-static int parse_term(compiler *c, const char *text, const ast_term **ret)
+static int co_fn parse_term(compiler *c, const char *text, const ast_term **ret)
 {
     const ast_statement *s;
     const char *around = arena_printf(c->rq.arena, "UPDATE t SET c = %s WHERE k = 0", text);
@@ -221,7 +221,8 @@ static int parse_term(compiler *c, const char *text, const ast_term **ret)
     return r;
 }
 
-static int compile_aggregate(compiler *c, const ast_term *t, const aggregate_def *g, term *out)
+static int co_fn compile_aggregate(compiler *c, const ast_term *t, const aggregate_def *g,
+                                   term *out)
 {
     const keyspace *ks = keyspace_of(c, t);
     const type **args = arena_array(c->rq.arena, const type *, g->as.n_args + 1);
@@ -261,7 +262,7 @@ static void note_use(compiler *c, const ast_term *t, const signature *s)
     c->functions[c->n_functions++] = (function_use){keyspace_of(c, t)->name, s};
 }
 
-int compile_user_call(compiler *c, const ast_term *t, const type *to, const term **ret)
+int co_fn compile_user_call(compiler *c, const ast_term *t, const type *to, const term **ret)
 {
     meant m = resolve(c, t);
     if (!m.function && !m.aggregate)
@@ -290,7 +291,7 @@ int compile_user_call(compiler *c, const ast_term *t, const type *to, const term
 
 /* ---- to values ---- */
 
-static int eval_arguments(const term *t, exec *x, bytes *out, bool *ret_null)
+static int co_fn eval_arguments(const term *t, exec *x, bytes *out, bool *ret_null)
 {
     int r = 0;
     *ret_null = false;
@@ -303,7 +304,7 @@ static int eval_arguments(const term *t, exec *x, bytes *out, bool *ret_null)
     return r;
 }
 
-int eval_user_call(const term *t, exec *x, bytes *ret)
+int co_fn eval_user_call(const term *t, exec *x, bytes *ret)
 {
     bytes *args = arena_array(x->rq.arena, bytes, t->n_items + 1);
     bool null;
@@ -312,14 +313,14 @@ int eval_user_call(const term *t, exec *x, bytes *ret)
     return r < 0 || (null && !t->user->called_on_null) ? r : script_run(t->script, x, args, ret);
 }
 
-static int state_of(const term *t, exec *x, const aggregate_state *st, bytes *ret)
+static int co_fn state_of(const term *t, exec *x, const aggregate_state *st, bytes *ret)
 {
     const term *initial = t->user_aggregate->initial;
     *ret = st->best;
     return st->count || !initial ? 0 : term_value(initial, x, ret);
 }
 
-static int feed(const term *t, exec *x, aggregate_state *st, arena *a)
+static int co_fn feed(const term *t, exec *x, aggregate_state *st, arena *a)
 {
     const struct user_aggregate *u = t->user_aggregate;
     bytes *args = arena_array(x->rq.arena, bytes, t->n_items + 2), next;
@@ -341,7 +342,7 @@ static int feed(const term *t, exec *x, aggregate_state *st, arena *a)
 }
 
 /* What a row needs besides the state does not outlive it: there may be many. */
-int feed_user_aggregate(const term *t, exec *x, aggregate_state *st, arena *a)
+int co_fn feed_user_aggregate(const term *t, exec *x, aggregate_state *st, arena *a)
 {
     arena row, *outer = x->rq.arena;
     arena_init(&row, 960);
@@ -352,7 +353,7 @@ int feed_user_aggregate(const term *t, exec *x, aggregate_state *st, arena *a)
     return r;
 }
 
-int finish_user_aggregate(const term *t, exec *x, const aggregate_state *st, bytes *ret)
+int co_fn finish_user_aggregate(const term *t, exec *x, const aggregate_state *st, bytes *ret)
 {
     const struct user_aggregate *u = t->user_aggregate;
     bytes state;

@@ -27,8 +27,8 @@ static void set_range_bound(index_clause *q, const index_def *ix, const filter *
 }
 
 /* Builds the index clause for value i of a condition. */
-static int bind_value(const index_condition *by, const filter *f, unsigned i, exec *x,
-                      index_clause *ret)
+static int co_fn bind_value(const index_condition *by, const filter *f, unsigned i, exec *x,
+                            index_clause *ret)
 {
     const index_def *ix = by->index;
     arena *a = x->rq.arena;

@@ -3,7 +3,7 @@
 #include "cql/statement/transact.h"
 
 /* The one row that the statement means in each partition. *ret is NULL if it may mean several. */
-static int find_only_row(const restrictions *w, exec *x, const clustering_slice **ret)
+static int co_fn find_only_row(const restrictions *w, exec *x, const clustering_slice **ret)
 {
     const table *t = w->table;
     unsigned n = 1;
@@ -20,7 +20,8 @@ static int find_only_row(const restrictions *w, exec *x, const clustering_slice 
     return 0;
 }
 
-int restrictions_add_partitions(const restrictions *w, exec *x, rate_kind kind, partition_keys *ret)
+int co_fn restrictions_add_partitions(const restrictions *w, exec *x, rate_kind kind,
+                                      partition_keys *ret)
 {
     const clustering_slice *row = NULL;
     int r = restrictions_keys(w, x, &ret->n, &ret->at);

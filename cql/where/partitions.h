@@ -8,5 +8,5 @@ typedef struct partition_keys {
 } partition_keys;
 
 /* Adds the partitions of a complete key to x->transaction, and returns their keys. */
-int restrictions_add_partitions(const restrictions *w, exec *x, rate_kind kind,
-                                partition_keys *ret);
+int co_fn restrictions_add_partitions(const restrictions *w, exec *x, rate_kind kind,
+                                      partition_keys *ret);

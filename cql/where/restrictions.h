@@ -124,19 +124,19 @@ static inline bool restrictions_skip_index(const restrictions *r)
 }
 
 typedef enum where_use { WHERE_SELECT, WHERE_UPDATE, WHERE_DELETE } where_use;
-int compile_where(compiler *c, const ast_relations *where, where_use use, bool allow_filtering,
-                  restrictions *ret);
+int co_fn compile_where(compiler *c, const ast_relations *where, where_use use,
+                        bool allow_filtering, restrictions *ret);
 /* Adds the restriction of the index to the filters, so that a read may do without the index. */
 void restrictions_filter_indexed(restrictions *r, arena *a);
 /* Compiles each relation of a materialized view's WHERE clause separately, without deciding how a
  * read would use it. */
-int compile_comparisons(compiler *c, const ast_relations *where, unsigned *ret_n,
-                        const restriction **ret);
+int co_fn compile_comparisons(compiler *c, const ast_relations *where, unsigned *ret_n,
+                              const restriction **ret);
 /* An equality with a value given elsewhere (INSERT). */
 const restriction *restriction_eq(compiler *c, const column *col, const term *value);
 
 /* The values of IN ?; ERR_INVALID if one is null. */
-int restriction_list(const restriction *r, exec *x, unsigned *ret_n, bytes **ret);
+int co_fn restriction_list(const restriction *r, exec *x, unsigned *ret_n, bytes **ret);
 /* Sorts values of the restriction and drops duplicates. Returns how many are left. */
 unsigned co_fn restriction_sort(const restriction *r, bytes *values, unsigned n);
 /* The values of the columns in one value of the restriction; ERR_INVALID if one is missing. */
@@ -149,17 +149,17 @@ const char *unordered_type(const type *t);
 int check_product(exec *x, uint64_t n);
 /* Returns the raw partition keys that the restrictions select. Several keys are sorted and have no
  * duplicates. */
-int restrictions_keys(const restrictions *r, exec *x, unsigned *ret_n, const bytes **ret);
+int co_fn restrictions_keys(const restrictions *r, exec *x, unsigned *ret_n, const bytes **ret);
 /* The one partition key of key_single. */
-int restrictions_key(const restrictions *r, exec *x, bytes *ret);
+int co_fn restrictions_key(const restrictions *r, exec *x, bytes *ret);
 /* Returns sorted, disjoint clustering slices. If there is no restriction, *ret_all is true and
  * *ret_n is 0. */
-int restrictions_slices(const restrictions *r, exec *x, bool *ret_all, unsigned *ret_n,
-                        const clustering_slice **ret);
+int co_fn restrictions_slices(const restrictions *r, exec *x, bool *ret_all, unsigned *ret_n,
+                              const clustering_slice **ret);
 /* Returns the full clusterings and, row by row, their column values. Every clustering column must
  * be restricted by = or IN. */
-int restrictions_rows(const restrictions *r, exec *x, unsigned *ret_n, const bytes **ret,
-                      const bytes **ret_values);
+int co_fn restrictions_rows(const restrictions *r, exec *x, unsigned *ret_n, const bytes **ret,
+                            const bytes **ret_values);
 /* If all partition key columns are plain bind markers, lists their markers and returns n_partition.
  * Otherwise returns 0. */
 unsigned restrictions_key_markers(const restrictions *r, arena *a, const uint16_t **ret);

@@ -33,7 +33,7 @@ static int co_fn element_of(const term *t, exec *x, bytes value, bytes *ret)
 }
 
 /* *ret stays null if the bound is absent or unset: the slice is open there. */
-static int slice_bound(const term *t, exec *x, bytes *ret)
+static int co_fn slice_bound(const term *t, exec *x, bytes *ret)
 {
     bool unset = t && t->kind == TERM_MARKER && t->marker < x->n_values &&
                  bytes_is_unset(x->values[t->marker]);
@@ -42,7 +42,7 @@ static int slice_bound(const term *t, exec *x, bytes *ret)
 
 /* The elements whose keys lie between two terms, both of them included. Of cells none are left
  * where none is found; what is frozen is one value, if an empty one. */
-static int slice_of(const term *t, exec *x, bytes value, bytes *ret)
+static int co_fn slice_of(const term *t, exec *x, bytes value, bytes *ret)
 {
     const type *of = t->type;
     arena *a = x->row->a;
@@ -70,7 +70,7 @@ static int slice_of(const term *t, exec *x, bytes value, bytes *ret)
     return pace_check(&x->pace, &x->rq, value.n);
 }
 
-int selected_eval(const term *t, exec *x, bytes *ret)
+int co_fn selected_eval(const term *t, exec *x, bytes *ret)
 {
     const row_values *v = x->row;
     bytes part;

@@ -129,7 +129,7 @@ static bytes time_of_marker(const term *t, const row_values *v)
     return liveness_is_live(l, v->now_s) ? time_of(t, v, &as_cell) : BYTES_NULL;
 }
 
-int write_times_eval(const term *t, exec *x, bytes *ret)
+int co_fn write_times_eval(const term *t, exec *x, bytes *ret)
 {
     if (t->kind == TERM_ROW_WRITETIME || t->kind == TERM_ROW_TTL) {
         *ret = time_of_marker(t, x->row);

@@ -75,7 +75,7 @@ static bool graphemes_are_too_slow(bytes pattern, bytes text)
 }
 
 /* PCRE2's own limit does not count the bytes that one item of the pattern scans. */
-static int on_step(pcre2_callout_block *b, void *arg)
+static int co_fn on_step(pcre2_callout_block *b, void *arg)
 {
     matching *m = arg;
     size_t at = b->current_position;
@@ -92,8 +92,8 @@ static int on_step(pcre2_callout_block *b, void *arg)
     return m->error < 0 ? PCRE2_ERROR_CALLOUT : 0;
 }
 
-int regexp_match(bytes pattern, bytes compiled, bytes text, regexp_checkpoint *checkpoint,
-                 const void *arg)
+int co_fn regexp_match(bytes pattern, bytes compiled, bytes text, regexp_checkpoint *checkpoint,
+                       const void *arg)
 {
     if (graphemes_are_too_slow(pattern, text))
         return ERR_TOO_LARGE;

@@ -16,5 +16,5 @@ typedef int regexp_checkpoint(const void *arg);
 /* Returns 1 if the text matches, and 0 if not. Returns ERR_TOO_LARGE if the match needs more than a
  * million steps and 16 for each byte of the text, more than 16 MiB for backtracking, or about a
  * second between two checkpoints. */
-int regexp_match(bytes pattern, bytes compiled, bytes text, regexp_checkpoint *checkpoint,
-                 const void *arg);
+int co_fn regexp_match(bytes pattern, bytes compiled, bytes text, regexp_checkpoint *checkpoint,
+                       const void *arg);

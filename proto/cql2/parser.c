@@ -90,8 +90,8 @@ cql2_write cql2_insert(cql2_parser *p, cql2_terms names, cql2_terms values)
     return w;
 }
 
-int cql2_parse_paced(bytes text, const cql2_pacer *pacer, arena *a, const cql2_statement **ret,
-                     err_info *e)
+int co_fn cql2_parse_paced(bytes text, const cql2_pacer *pacer, arena *a,
+                           const cql2_statement **ret, err_info *e)
 {
     uint8_t *copy = arena_alloc(a, text.n + 1); /* the lexer needs a trailing NUL */
     if (text.n)

@@ -17,7 +17,7 @@ typedef struct cql2_parser {
  * position (lexer.re). */
 int cql2_next_token(cql2_parser *p, bytes *ret_text);
 /* Feeds all tokens to the grammar (grammar.y). */
-void cql2_run_grammar(cql2_parser *p);
+void co_fn cql2_run_grammar(cql2_parser *p);
 
 /* Only the first failure is reported. */
 void cql2_fail(cql2_parser *p, const char *message);

@@ -145,5 +145,5 @@ typedef struct cql2_pacer {
     int (*checkpoint)(const void *arg);
     const void *arg;
 } cql2_pacer;
-int cql2_parse_paced(bytes text, const cql2_pacer *pacer, arena *a, const cql2_statement **ret,
-                     err_info *e);
+int co_fn cql2_parse_paced(bytes text, const cql2_pacer *pacer, arena *a,
+                           const cql2_statement **ret, err_info *e);

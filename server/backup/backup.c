@@ -140,7 +140,7 @@ static void forget_old_jobs(backups *b)
     b->jobs.n = kept;
 }
 
-int backups_run(backups *b, const job_order *order, job **ret, err_info *err)
+int co_fn backups_run(backups *b, const job_order *order, job **ret, err_info *err)
 {
     static job_fn *const leaders[] = {[OPERATION_BACKUP] = lead_backup,
                                       [OPERATION_RESTORE] = lead_restore,

@@ -23,7 +23,7 @@ void co_fn backups_stop(backups *b);
 void co_fn backups_close(backups *b);
 
 /* Starts a job, or finds the same restore running. *ret is a reference. */
-int backups_run(backups *b, const job_order *order, job **ret, err_info *err);
+int co_fn backups_run(backups *b, const job_order *order, job **ret, err_info *err);
 /* Returns the i-th of this node's running and recent jobs, newest first, or NULL if there is no
  * such job. */
 const job *backups_job_at(const backups *b, size_t i);

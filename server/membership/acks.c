@@ -128,7 +128,7 @@ static void co_fn request_coordinator_acks(ack_round *x)
             x->lagging = x->ring->coordinators[i];
 }
 
-static void request_all_acks(ack_round *x, arena *a)
+static void co_fn request_all_acks(ack_round *x, arena *a)
 {
     const node *n = x->m->node;
     x->ring = gossiper_ring(n->gossiper);

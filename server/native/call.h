@@ -30,9 +30,9 @@ static inline bool native_has_rate_limit(const native_connection *c)
 /* Sets the throttle of r->work. Call it before a statement runs, if native_has_rate_limit is true
  * or the user has a service level. */
 void native_apply_rate_limits(native_call *r) __attribute__((cold));
-void native_record_slow(native_call *r, int64_t began_us, int result) __attribute__((cold));
+void co_fn native_record_slow(native_call *r, int64_t began_us, int result) __attribute__((cold));
 /* Answers STARTUP with AUTHENTICATE. */
-void native_request_login(native_call *r);
+void co_fn native_request_login(native_call *r);
 int co_fn native_handle_login(native_call *r);
 int co_fn native_handle_load_schema(native_call *r);
 int co_fn native_handle_load_family(native_call *r);

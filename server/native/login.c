@@ -2,7 +2,7 @@
 #include "server/clients/logins.h"
 #include "server/native/call.h"
 
-void native_request_login(native_call *r)
+void co_fn native_request_login(native_call *r)
 {
     size_t at = native_answer(r, OP_AUTHENTICATE, 0);
     const char *name = arena_printf(r->rq->arena, "org.apache.cassandra.auth.%s",

@@ -3,7 +3,7 @@
 #include "server/observe/slow_queries.h"
 
 /* Null: the statement is no longer prepared. */
-static bytes prepared_text(native_call *r, bytes id, slow_request *what)
+static bytes co_fn prepared_text(native_call *r, bytes id, slow_request *what)
 {
     request quiet = *r->rq;
     statement *s;
@@ -18,7 +18,7 @@ static bytes prepared_text(native_call *r, bytes id, slow_request *what)
     return text;
 }
 
-void native_record_slow(native_call *r, int64_t began_us, int result)
+void co_fn native_record_slow(native_call *r, int64_t began_us, int result)
 {
     const native_request *q = &r->q;
     arena *a = r->rq->arena;

@@ -60,7 +60,7 @@ int operation_check_stop(const operation *op, err_info *err)
 /* ---- calls ---- */
 
 /* Sends a renewal or a release to all live nodes, without waiting, and frees it. */
-static void broadcast(node *n, buf *call)
+static void co_fn broadcast(node *n, buf *call)
 {
     const ring *r = n->ring;
     err_info ignored;
@@ -76,7 +76,7 @@ static void broadcast(node *n, buf *call)
     buf_done(call);
 }
 
-void operation_announce(const operation *op)
+void co_fn operation_announce(const operation *op)
 {
     lease l = operation_describe(op);
     buf call = member_begin_call(CALL_RENEW, &l);
@@ -351,7 +351,7 @@ int co_fn operation_run_step(operation *op, unsigned step, buf *args, err_info *
 
 /* ---- life cycle ---- */
 
-void operation_begin(operation *op, node *n, operation_kind kind)
+void co_fn operation_begin(operation *op, node *n, operation_kind kind)
 {
     uint64_t id = (env_random(n->home) | 1ull << 31) << 32; /* no ring change has such an epoch */
     *op = (operation){.node = n, .lease = lease_make(n->coordinator, n->home, kind, id, NULL)};
@@ -412,7 +412,7 @@ operation *operations_find(operations *all, uint32_t id)
 }
 
 /* Every node has the lease of a ring change, but only its leader knows what it waits for. */
-static void report_ring_change(node *n)
+static void co_fn report_ring_change(node *n)
 {
     const char *progress = membership_progress(cluster_membership(n));
     lease l;
@@ -430,7 +430,7 @@ static void report_ring_change(node *n)
 
 /* Lists this node's ring change on all nodes while it waits to begin. That lease is not granted, so
  * it excludes nothing. Its id is above those of the changes that have begun. */
-static void report_waiting_change(node *n)
+static void co_fn report_waiting_change(node *n)
 {
     const membership *m = cluster_membership(n);
     const char *change = membership_waiting_change(m);
@@ -446,7 +446,7 @@ static void report_waiting_change(node *n)
     broadcast(n, &call);
 }
 
-static void renew_all(void *arg)
+static void co_fn renew_all(void *arg)
 {
     operations *all = arg;
     for (list *i = all->led.next; i != &all->led; i = i->next)

@@ -38,9 +38,9 @@ typedef struct operation {
     arena arena;
 } operation;
 
-void operation_begin(operation *op, node *n, operation_kind kind);
+void co_fn operation_begin(operation *op, node *n, operation_kind kind);
 /* Sends a new title or status to all nodes now, instead of with the next renewal of the lease. */
-void operation_announce(const operation *op);
+void co_fn operation_announce(const operation *op);
 /* Takes the current ring, and claims every node that it can reach, or none. Like leases_check,
  * returns ERR_EXISTS or, after a short wait, LEASE_WAITS. */
 int co_fn operation_claim(operation *op, err_info *err);

@@ -161,7 +161,7 @@ static void warn_of_unknown_table(node *n, const stored_table *t)
              maybe_index ? " Ignore this if it was an index." : "", id);
 }
 
-int restore_finish(node *n, err_info *err)
+int co_fn restore_finish(node *n, err_info *err)
 {
     schema *s = coordinator_schema(n->coordinator, n->home);
     const uuid *found = NULL;
@@ -198,7 +198,7 @@ static bool all_built(node *n)
     return built;
 }
 
-int restore_await_builds(node *n, err_info *err)
+int co_fn restore_await_builds(node *n, err_info *err)
 {
     enum { WAIT_MAX_US = 10000000 };
     if (!storage_was_restored(n->storage))

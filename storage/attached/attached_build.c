@@ -60,7 +60,7 @@ static void co_fn job_end(job *j, env_pool pool)
 
 /* ---- on a pool thread ---- */
 
-static int open_file(void *arg, err_info *err)
+static int co_fn open_file(void *arg, err_info *err)
 {
     job *j = arg;
     int r = j->kind->open(&j->source, &j->file, err);
@@ -72,7 +72,7 @@ static int open_file(void *arg, err_info *err)
     return 0;
 }
 
-static int build_step(void *arg, uint64_t budget_bytes, err_info *err)
+static int co_fn build_step(void *arg, uint64_t budget_bytes, err_info *err)
 {
     job *j = arg;
     if (sstable_is_obsolete(j->source.sstable))
@@ -90,7 +90,7 @@ static void free_build(void *arg)
         j->kind->build_free(j->build);
 }
 
-static int build_whole(void *arg, err_info *err)
+static int co_fn build_whole(void *arg, err_info *err)
 {
     int r = 1;
     while (r == 1)

@@ -159,7 +159,7 @@ bool attached_find_build(storage *s, attached_progress *ret)
 
 /* ---- verification ---- */
 
-static int verify_file(void *arg, err_info *err)
+static int co_fn verify_file(void *arg, err_info *err)
 {
     attached_file *f = arg;
     return f->kind->verify(f, err);

@@ -132,7 +132,7 @@ static void co_fn remove_file(void *arg)
     free(r.path);
 }
 
-void slots_await_removals(storage *s)
+void co_fn slots_await_removals(storage *s)
 {
     while (s->attached->removals)
         co_wait(s->env, &s->attached->removed, NO_DEADLINE);

@@ -76,7 +76,7 @@ static void add_sample(sampling *x, rewrite_sample one)
 
 /* The places lie at equal distances in bytes, so each has the same weight. Several can
  * fall into one large row, which the rewrite can read only once. */
-static int sample_places(sampling *x, sstable *file, err_info *err)
+static int co_fn sample_places(sampling *x, sstable *file, err_info *err)
 {
     sstable_iter *it = sstable_iter_new(file);
     rewrite_sample one = {0};
@@ -102,7 +102,7 @@ static int sample_places(sampling *x, sstable *file, err_info *err)
     return r;
 }
 
-static int sample(void *arg, err_info *err)
+static int co_fn sample(void *arg, err_info *err)
 {
     sampling *x = arg;
     sstable *file = x->rewrite.plan.inputs[0];

@@ -51,7 +51,7 @@ static bool has_ended(const merge *m)
     return (m->why.code && m->why.code != ERR_NO_SPACE) || m->work.stop || m->work.is_interrupted;
 }
 
-static void find_bounds(void *arg)
+static void co_fn find_bounds(void *arg)
 {
     part_job *j = arg;
     j->plan.bounds =
@@ -128,7 +128,7 @@ static void co_fn run_parts(merge *m)
     }
 }
 
-static void find_wide_files(void *arg)
+static void co_fn find_wide_files(void *arg)
 {
     merge *m = arg;
     m->parts = parts_take_wide(&m->inputs, &m->limits, &m->arena);
@@ -167,7 +167,7 @@ static void co_fn run_phases(merge *m)
 
 /* ---- life cycle ---- */
 
-static void choose_limits(merge *m, uint64_t bytes)
+static void co_fn choose_limits(merge *m, uint64_t bytes)
 {
     storage *s = m->storage;
     uint64_t data = disk_use_of(s).data, room = file_work_room(s) / 2;
@@ -242,7 +242,7 @@ static int co_fn merge_whole(storage *s, storage_table *t, const compaction_plan
 }
 
 /* The merge of a level is divided only if it would take much of the free space. */
-int merge_run(storage *s, storage_table *t, const compaction_plan *p, err_info *err)
+int co_fn merge_run(storage *s, storage_table *t, const compaction_plan *p, err_info *err)
 {
     const uint64_t bytes = sstables_size(p->inputs, p->n_inputs);
     const bool is_leveled = t->options.compaction.strategy == STRATEGY_LEVELED;

@@ -113,7 +113,7 @@ static int co_fn find_key(const sstable_list *files, double share, buf *key, err
     return r;
 }
 
-static int try_place(void *arg, err_info *err)
+static int co_fn try_place(void *arg, err_info *err)
 {
     place *x = arg;
     const int r = rewrite_try(&x->rewrite, x->key, 1, &x->sample, err);
@@ -192,7 +192,7 @@ static bool co_fn sample_files(storage *s, storage_table *t, const sstable_list 
 }
 
 /* A merge that fails is tried again when the table has grown by another 15 %. */
-int overwrites_merge(storage *s, storage_table *t)
+int co_fn overwrites_merge(storage *s, storage_table *t)
 {
     sstable_list files = find_idle_files(t);
     const double bytes = (double)sstables_size(files.p, files.n);

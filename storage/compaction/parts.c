@@ -83,21 +83,22 @@ part_list parts_find(sstable_list *files, const part_limits *limits, arena *a)
 /* ---- bounds ---- */
 
 /* An index that cannot be read counts as empty; the compaction reports it. */
-static uint64_t bytes_before(void *arg, bytes key)
+static uint64_t co_fn bytes_before(void *arg, bytes key)
 {
     const merge_part *part = arg;
     return sstables_range_bytes(part->files, part->n, BYTES_EMPTY, key);
 }
 
-shard_bounds parts_find_bounds(const merge_part *part, partitioner p, shard_rule rule, arena *a)
+shard_bounds co_fn parts_find_bounds(const merge_part *part, partitioner p, shard_rule rule,
+                                     arena *a)
 {
     partition_span span = partitions_of_all(p, part->files, part->n);
     shard_source from = {p, span.first, span.last, part->bytes, bytes_before, (void *)part};
     return shards_find(&from, rule, a);
 }
 
-shard_bounds parts_find_equal_bounds(const compaction_plan *plan, partitioner p, unsigned count,
-                                     arena *a)
+shard_bounds co_fn parts_find_equal_bounds(const compaction_plan *plan, partitioner p,
+                                           unsigned count, arena *a)
 {
     partition_span span = partitions_of_all(p, plan->inputs, plan->n_inputs);
     return shards_find(&(shard_source){p, span.first, span.last}, (shard_rule){count, UINT64_MAX},
@@ -113,8 +114,8 @@ static bool crosses(const shard_bounds *b, partitioner p, const sstable *x)
 }
 
 /* Dividing writes the wide files twice. Unless space is short, that pays only for a minor share. */
-static shard_bounds find_dividing_bounds(const merge_part *part, const part_limits *limits,
-                                         arena *a)
+static shard_bounds co_fn find_dividing_bounds(const merge_part *part, const part_limits *limits,
+                                               arena *a)
 {
     if (part->bytes <= limits->large_bytes || part->n == 1)
         return (shard_bounds){0};
@@ -128,7 +129,7 @@ static shard_bounds find_dividing_bounds(const merge_part *part, const part_limi
     return pays || part->bytes > limits->room_bytes ? b : (shard_bounds){0};
 }
 
-part_list parts_take_wide(sstable_list *files, const part_limits *limits, arena *a)
+part_list co_fn parts_take_wide(sstable_list *files, const part_limits *limits, arena *a)
 {
     part_list all = find_in_key_order(files, limits, a), dividing = {0};
     files->n = 0; /* the list is rebuilt behind the file that is examined */

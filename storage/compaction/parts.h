@@ -34,9 +34,10 @@ typedef struct part_limits {
 part_list parts_find(sstable_list *files, const part_limits *limits, arena *a);
 /* A file that spans many shards of the others ties them into one large part. This moves such files
  * out of the list, into parts that only divide them at the others' bounds. */
-part_list parts_take_wide(sstable_list *files, const part_limits *limits, arena *a);
+part_list co_fn parts_take_wide(sstable_list *files, const part_limits *limits, arena *a);
 /* The bounds for the outputs of a part. */
-shard_bounds parts_find_bounds(const merge_part *part, partitioner p, shard_rule rule, arena *a);
-/* Returns the bounds of `count` equal shards that lie within the plan's inputs. Reads no file. */
-shard_bounds parts_find_equal_bounds(const compaction_plan *plan, partitioner p, unsigned count,
+shard_bounds co_fn parts_find_bounds(const merge_part *part, partitioner p, shard_rule rule,
                                      arena *a);
+/* Returns the bounds of `count` equal shards that lie within the plan's inputs. Reads no file. */
+shard_bounds co_fn parts_find_equal_bounds(const compaction_plan *plan, partitioner p,
+                                           unsigned count, arena *a);

@@ -20,7 +20,7 @@ static void unref_files(void *arg)
         sstable_unref(j->files[i]);
 }
 
-void file_list_release(storage *s, sstable *const *files, size_t n)
+void co_fn file_list_release(storage *s, sstable *const *files, size_t n)
 {
     if (n)
         env_offload(s->env, POOL_LONG, unref_files, &(release_job){files, n});

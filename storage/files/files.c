@@ -48,7 +48,8 @@ static void apply_failure_policy(void *arg, const err_info *why)
     failure_note(arg, why->code, why);
 }
 
-int files_open(storage *s, const char *path, uint64_t generation, sstable **ret, err_info *err)
+int co_fn files_open(storage *s, const char *path, uint64_t generation, sstable **ret,
+                     err_info *err)
 {
     sstable_source from = {path, generation, s->files->blocks, s->files->pages,
                            &s->files->descriptors};
@@ -57,7 +58,7 @@ int files_open(storage *s, const char *path, uint64_t generation, sstable **ret,
 }
 
 /* Its number in the block cache is one that no generation reaches. */
-int files_open_derived(storage *s, const char *path, sstable **ret, err_info *err)
+int co_fn files_open_derived(storage *s, const char *path, sstable **ret, err_info *err)
 {
     struct files *f = s->files;
     sstable_source from = {path,     UINT64_MAX - f->derived++, f->blocks,
@@ -147,7 +148,7 @@ void files_skip_generation(storage *s, uint64_t used)
         s->files->generation = used + 1;
 }
 
-void files_lock(storage *s)
+void co_fn files_lock(storage *s)
 {
     must_be_home(s);
     co_lock(s->env, &s->files->lock);

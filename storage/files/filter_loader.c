@@ -11,7 +11,7 @@ typedef struct filter_load {
     bool has_more;
 } filter_load;
 
-static void do_step(void *arg)
+static void co_fn do_step(void *arg)
 {
     filter_load *l = arg;
     l->has_more = sstable_load_filter_step(l->file);
@@ -44,7 +44,7 @@ static void co_fn load_table(storage *s, storage_table *t)
     env_yield_if_due(s->env);
 }
 
-void filter_loader_load_all(storage *s)
+void co_fn filter_loader_load_all(storage *s)
 {
     for (storage_table *t = NULL; (t = table_next(s, t));)
         load_table(s, t);

@@ -119,14 +119,14 @@ static void add_bound(division *d, bytes key)
     d->bounds.keys[d->bounds.n++] = key;
 }
 
-static uint64_t bytes_up_to(const division *d, const shard_cell *c, bytes key)
+static uint64_t co_fn bytes_up_to(const division *d, const shard_cell *c, bytes key)
 {
     const shard_source *s = d->source;
     uint64_t n = s->bytes > d->max_bytes ? s->bytes_before(s->arg, key) : 0;
     return MIN(MAX(n, c->begin_bytes), c->end_bytes);
 }
 
-static void halve(division *d, shard_cell c)
+static void co_fn halve(division *d, shard_cell c)
 {
     if (c.end_bytes - c.begin_bytes <= d->max_bytes || c.first == c.last)
         return;
@@ -147,7 +147,7 @@ static uint64_t equal_bound(partitioner p, unsigned i, unsigned count)
 }
 
 /* Keys without a token are divided after their common prefix, and by size alone. */
-shard_bounds shards_find(const shard_source *from, shard_rule rule, arena *a)
+shard_bounds co_fn shards_find(const shard_source *from, shard_rule rule, arena *a)
 {
     bool has_tokens = token_prefix_size(from->partitioner);
     size_t n_common = has_tokens ? 0 : bytes_common(from->first, from->last);

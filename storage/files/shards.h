@@ -51,7 +51,7 @@ typedef struct shard_bounds {
     bytes *keys; /* ascending; each begins a shard */
     unsigned n;
 } shard_bounds;
-shard_bounds shards_find(const shard_source *from, shard_rule rule, arena *a);
+shard_bounds co_fn shards_find(const shard_source *from, shard_rule rule, arena *a);
 /* The number of the shard that holds the partition. */
 unsigned shards_locate(const shard_bounds *b, bytes partition_prefix);
 /* For ascending partitions: drops the bounds up to this one, and returns whether there were any. */

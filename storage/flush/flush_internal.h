@@ -114,4 +114,4 @@ typedef struct flush_write {
 /* Worker 0: sets the bounds, in the arena. */
 void co_fn flush_write_find_shards(flush_write *w, const storage_table *t, arena *a);
 /* Any plain stack. When it fails, it leaves no file. */
-int flush_write_run(flush_write *w, err_info *err);
+int co_fn flush_write_run(flush_write *w, err_info *err);

@@ -158,8 +158,8 @@ static int co_fn admit_slowly(storage *s, const request *rq, const mutation *con
     return r;
 }
 
-int gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n,
-               int64_t *since_us)
+int co_fn gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n,
+                     int64_t *since_us)
 {
     return __builtin_expect(is_open(s->flushing), 1) ? 0 : admit_slowly(s, rq, ms, n, since_us);
 }
@@ -169,7 +169,7 @@ unsigned gate_held(const storage *s, const env *e)
     return s->flushing->gates[e->worker].held;
 }
 
-int gate_wait(storage *s, err_info *err)
+int co_fn gate_wait(storage *s, err_info *err)
 {
     struct flushing *f = s->flushing;
     must_be_home(s);

@@ -166,7 +166,7 @@ uint64_t index_cursor_omissions(const index_cursor *c)
 /* Nothing is marked with best_effort, because a row may have seemed absent only since its SSTable
  * was unreadable. Nor is it for a query with a time in the future, whose run would be useless to
  * other queries. */
-void index_cursor_mark_stale(index_cursor *c, bytes first, bytes last)
+void co_fn index_cursor_mark_stale(index_cursor *c, bytes first, bytes last)
 {
     lookup *x = &c->x;
     must(x->q.terms.match != TERM_ANY && !x->q.terms.accepts);

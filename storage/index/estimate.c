@@ -219,8 +219,8 @@ static int co_fn run_turns(const comparison *c, counter *all, unsigned n)
     }
 }
 
-int index_compare_lookups(storage *s, const request *rq, index_estimate *all, unsigned n,
-                          uint32_t wanted_rows)
+int co_fn index_compare_lookups(storage *s, const request *rq, index_estimate *all, unsigned n,
+                                uint32_t wanted_rows)
 {
     must_be(s, STORAGE_MAGIC);
     const index_lookup *first = all->lookup;

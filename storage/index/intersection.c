@@ -136,7 +136,7 @@ static bytes static_key_of(intersection *x, bytes key)
     return buf_view(&x->static_key);
 }
 
-int intersection_test(intersection *filter, bytes key, const file_source *found_by)
+int co_fn intersection_test(intersection *filter, bytes key, const file_source *found_by)
 {
     int r = 0;
     if (filter->x.q.terms.is_static) {
@@ -157,7 +157,8 @@ int intersection_test(intersection *filter, bytes key, const file_source *found_
 
 /* Places can be compared only within one SSTable. So skipping ends where another source may have a
  * candidate of either search. */
-int intersection_skip(intersection *filter, file_source *found_by, bytes until, int most_steps)
+int co_fn intersection_skip(intersection *filter, file_source *found_by, bytes until,
+                            int most_steps)
 {
     const tested_file *only = filter->reached.n ? filter->reached.p : NULL;
     if (filter->x.q.terms.is_static || filter->reached.n > 1 ||

@@ -130,7 +130,7 @@ static int co_fn estimate_segment(list_walk *w, uint32_t segment, place_range wa
     return r;
 }
 
-int postings_estimate(lookup *state, terms_file *f, place_range places, uint64_t *ret)
+int co_fn postings_estimate(lookup *state, terms_file *f, place_range places, uint64_t *ret)
 {
     list_walk w = {state, sstable_iter_new_for(f->table, state->rq->arena)};
     double sum = 0, counted_blocks = 0, blocks = 0;

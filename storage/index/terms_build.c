@@ -262,7 +262,7 @@ static bool is_segment_full(const terms_build *b)
            MIN(b->from.memory_bytes, SEGMENT_BYTES_MAX);
 }
 
-static int take_entries(terms_build *b, uint64_t budget_bytes, err_info *err)
+static int co_fn take_entries(terms_build *b, uint64_t budget_bytes, err_info *err)
 {
     uint64_t taken = 0, given_way = 0;
     int r = 0;
@@ -285,7 +285,7 @@ static int take_entries(terms_build *b, uint64_t budget_bytes, err_info *err)
 
 /* ---- the file ---- */
 
-static int begin_file(terms_build *b, err_info *err)
+static int co_fn begin_file(terms_build *b, err_info *err)
 {
     env *e = b->from.storage->env;
     sstable_write_options o = {FALSE_POSITIVES, compression_params_default,
@@ -323,7 +323,7 @@ void *terms_build_new(const attached_source *from)
     return b;
 }
 
-int terms_build_step(void *build, uint64_t budget_bytes, err_info *err)
+int co_fn terms_build_step(void *build, uint64_t budget_bytes, err_info *err)
 {
     terms_build *b = build;
     int r = b->writer ? 0 : begin_file(b, err);

@@ -82,7 +82,7 @@ static int decode_directory(terms_file *f, const attached_source *from, bytes va
     return in.bad ? err_set(err, ERR_CORRUPT, "%s has a malformed directory", from->path) : 0;
 }
 
-static int read_directory(terms_file *f, const attached_source *from, err_info *err)
+static int co_fn read_directory(terms_file *f, const attached_source *from, err_info *err)
 {
     sstable_iter *it = sstable_iter_new(f->table);
     int r = sstable_iter_seek(it, TERMS_DIRECTORY_KEY, false, err);
@@ -103,7 +103,7 @@ static void close_file(attached_file *base)
     free(f);
 }
 
-static int open_file(const attached_source *from, attached_file **ret, err_info *err)
+static int co_fn open_file(const attached_source *from, attached_file **ret, err_info *err)
 {
     terms_file *f = xzalloc(sizeof *f);
     stale_runs_init(&f->stale);
@@ -119,7 +119,7 @@ static int open_file(const attached_source *from, attached_file **ret, err_info 
     return 0;
 }
 
-static int verify_file(attached_file *base, err_info *err)
+static int co_fn verify_file(attached_file *base, err_info *err)
 {
     sstable_iter *it = NULL;
     int r = sstable_iter_new_sequential(((terms_file *)base)->table, SSTABLE_READ_AHEAD, &it, err);

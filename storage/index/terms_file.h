@@ -67,5 +67,5 @@ void terms_directory_end(buf *out, uint64_t postings);
 
 /* ---- terms_build.c: the functions of terms_kind that build ---- */
 void *terms_build_new(const attached_source *from);
-int terms_build_step(void *build, uint64_t budget_bytes, err_info *err);
+int co_fn terms_build_step(void *build, uint64_t budget_bytes, err_info *err);
 void terms_build_free(void *build);

@@ -39,7 +39,7 @@ static void close_file(void *arg)
     file_close(j->file);
 }
 
-int buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, err_info *err)
+int co_fn buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, err_info *err)
 {
     buffer_file_close(b, e, false);
     file_job j = {.env = e, .path = path, .bytes = BUFFER_HEADER + capacity};
@@ -54,7 +54,7 @@ int buffer_file_open(buffer_file *b, env *e, const char *path, size_t capacity, 
     return r;
 }
 
-void buffer_file_close(buffer_file *b, env *e, bool keep)
+void co_fn buffer_file_close(buffer_file *b, env *e, bool keep)
 {
     file_job j = {.env = e, .file = b->file, .keep = keep};
     *b = (buffer_file){0};

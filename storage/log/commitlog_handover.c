@@ -77,7 +77,7 @@ static void choose_thread(log_stream *s, int64_t stall_us)
         buffer_file_reset(&s->copy, s->current->id, s->current->size);
 }
 
-static int append_pending(log_stream *s, err_info *err)
+static int co_fn append_pending(log_stream *s, err_info *err)
 {
     err_info why;
     append_job j = {s->env, s->current->file, buf_view(&s->pending)};
@@ -101,7 +101,7 @@ static int append_pending(log_stream *s, err_info *err)
     return log_stream_run_out_of_space(s, &why, err);
 }
 
-int log_stream_hand_over(log_stream *s, err_info *err)
+int co_fn log_stream_hand_over(log_stream *s, err_info *err)
 {
     while (s->appending)
         co_wait(s->env, &s->append_ended, NO_DEADLINE);
@@ -115,7 +115,7 @@ int log_stream_hand_over(log_stream *s, err_info *err)
     return s->torn ? log_stream_no_space(s, err) : append_pending(s, err);
 }
 
-int log_stream_wait_handed(log_stream *s, uint64_t mark, err_info *err)
+int co_fn log_stream_wait_handed(log_stream *s, uint64_t mark, err_info *err)
 {
     const bool is_sure =
         s->current && s->current->reserved && !s->failed && !s->torn && !s->is_slow;

@@ -49,8 +49,8 @@ static int co_fn begin_round(storage *s, storage_table *t, uint64_t round, uint6
     return r;
 }
 
-int storage_begin_round(storage *s, const uuid *table, uint64_t round, uint64_t *ret_epoch,
-                        err_info *err)
+int co_fn storage_begin_round(storage *s, const uuid *table, uint64_t round, uint64_t *ret_epoch,
+                              err_info *err)
 {
     must_be_home(s);
     storage_table *t = table_get(s, table);
@@ -61,7 +61,7 @@ int storage_begin_round(storage *s, const uuid *table, uint64_t round, uint64_t 
     return r;
 }
 
-int storage_sync_table(storage *s, const uuid *table, bool is_logged, err_info *err)
+int co_fn storage_sync_table(storage *s, const uuid *table, bool is_logged, err_info *err)
 {
     must_be_home(s);
     storage_table *t = table_get(s, table);
@@ -106,7 +106,7 @@ bool storage_has_mostly_changed(storage *s, const uuid *table, uint64_t round)
     return changed > LARGE_BYTES && changed > v->bytes / 2;
 }
 
-uint64_t storage_range_bytes(storage *s, const uuid *table, bytes from, bytes to)
+uint64_t co_fn storage_range_bytes(storage *s, const uuid *table, bytes from, bytes to)
 {
     table_version *v = table_files_ref(table_get(s, table));
     uint64_t sum = sstables_range_bytes(v->sstables, v->n_sstables, from, to);
@@ -160,7 +160,7 @@ static void add_entry(listing *x)
     x->read_bytes += x->entry.n;
 }
 
-static int list_changes(void *arg, err_info *err)
+static int co_fn list_changes(void *arg, err_info *err)
 {
     listing *x = arg;
     bytes to = x->query->to;
@@ -179,7 +179,7 @@ static int list_changes(void *arg, err_info *err)
     return r;
 }
 
-int storage_list_changes(storage *s, request *rq, const change_query *q, change_page *ret)
+int co_fn storage_list_changes(storage *s, request *rq, const change_query *q, change_page *ret)
 {
     storage_table *t = table_get(s, &q->table);
     TABLE_HOLD(t, rq->env);

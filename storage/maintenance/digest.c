@@ -274,7 +274,7 @@ static int take_entry(digesting *x)
 }
 
 /* To where a leaf begins. Inside a partition, what deletes there must be known. */
-static int go_to(digesting *x, bytes key)
+static int co_fn go_to(digesting *x, bytes key)
 {
     x->open = false;
     if (!merkle_is_inside(x->partitioner, key))
@@ -297,7 +297,7 @@ static int go_to(digesting *x, bytes key)
 }
 
 /* The asker has less: it need not be known how much. */
-static int pass_over(digesting *x)
+static int co_fn pass_over(digesting *x)
 {
     const merkle_leaf *wanted = &x->asked->leaves[x->tree->n];
     x->leaf.entries += x->counted;
@@ -316,7 +316,7 @@ static void give_way_after(const digesting *x, unsigned entry)
         env_give_way(x->env, false);
 }
 
-static int digest_asked(digesting *x)
+static int co_fn digest_asked(digesting *x)
 {
     const merkle_tree *asked = x->asked;
     int r = go_to(x, asked->from);
@@ -338,7 +338,7 @@ static int digest_asked(digesting *x)
     return r;
 }
 
-static int digest_divided(digesting *x)
+static int co_fn digest_divided(digesting *x)
 {
     const digest_division *d = x->division;
     int r = go_to(x, x->tree->from);
@@ -402,7 +402,7 @@ typedef struct digest_job {
     int result;
 } digest_job;
 
-static void do_digest(void *arg)
+static void co_fn do_digest(void *arg)
 {
     digest_job *j = arg;
     j->result = j->x->asked ? digest_asked(j->x) : digest_divided(j->x);

@@ -64,7 +64,7 @@ typedef struct salvage {
     const atomic_bool *stop;
 } salvage;
 
-static int salvage_step(void *arg, uint64_t budget_bytes, err_info *err)
+static int co_fn salvage_step(void *arg, uint64_t budget_bytes, err_info *err)
 {
     salvage *x = arg;
     return *x->stop ? err_set(err, ERR_CANCELLED, "This node is stopping")
@@ -175,7 +175,8 @@ static int co_fn assess_file(storage *s, request *rq, storage_table *t, sstable 
     return r;
 }
 
-int storage_find_damage(storage *s, request *rq, const uuid *table, bool all_files, table_damage *d)
+int co_fn storage_find_damage(storage *s, request *rq, const uuid *table, bool all_files,
+                              table_damage *d)
 {
     must_be_home(s);
     storage_table *t = table_get(s, table);
@@ -360,8 +361,8 @@ static int co_fn replace_files(excision *x, storage_scrubbed *sum, err_info *err
 }
 
 /* Files that are not open go last. Until then they fail every read of the table. */
-int storage_excise(storage *s, const uuid *table, const table_damage *d, storage_scrubbed *sum,
-                   err_info *err)
+int co_fn storage_excise(storage *s, const uuid *table, const table_damage *d,
+                         storage_scrubbed *sum, err_info *err)
 {
     must_be_home(s);
     excision x = {s, table_get(s, table), d};

@@ -29,7 +29,7 @@ static void put_entry(entry_run *x, bytes key, bytes value)
     }
 }
 
-int entry_run_add(entry_run *x, scan *s, key_range k, err_info *err)
+int co_fn entry_run_add(entry_run *x, scan *s, key_range k, err_info *err)
 {
     int r = scan_seek(s, k.from, false, err);
     while (r == 0 && s->valid && (!k.to.p || bytes_cmp(s->key, k.to) < 0)) {

@@ -35,7 +35,7 @@ typedef struct entry_run {
     size_t since_way; /* bytes encoded since it last yielded */
 } entry_run;
 struct scan;
-int entry_run_add(entry_run *x, struct scan *s, key_range k, err_info *err);
+int co_fn entry_run_add(entry_run *x, struct scan *s, key_range k, err_info *err);
 /* Whether the keys of a file span any of the ranges. */
 struct sstable;
 bool export_touches(const export_order *o, const struct sstable *t);

@@ -113,7 +113,7 @@ static bool has_copyable_format(const export_window *w, const sstable *t)
 }
 
 /* The bytes that a file sends for a range. Entries, unlike blocks, are not compressed. */
-static uint64_t file_bytes(export_window *w, sstable *t, key_range k)
+static uint64_t co_fn file_bytes(export_window *w, sstable *t, key_range k)
 {
     uint64_t n = 0;
     if (w->result == 0)
@@ -126,7 +126,7 @@ static uint64_t file_bytes(export_window *w, sstable *t, key_range k)
     return (uint64_t)(share * (double)sstable_get_stats(t)->data_bytes);
 }
 
-static uint64_t range_bytes(export_window *w, key_range k)
+static uint64_t co_fn range_bytes(export_window *w, key_range k)
 {
     uint64_t n = 0;
     for (unsigned i = 0; i < w->version->n_sstables; i++)
@@ -147,7 +147,7 @@ static void release_files(export_window *w)
 }
 
 /* Fills w->merged from the window's ranges of the memtables, and optionally of the files. */
-static void merge_entries(export_window *w, bool with_files, entry_run *run)
+static void co_fn merge_entries(export_window *w, bool with_files, entry_run *run)
 {
     scan s;
     arena sources;
@@ -167,7 +167,7 @@ static void merge_entries(export_window *w, bool with_files, entry_run *run)
     arena_done(&sources);
 }
 
-static void do_measure(void *arg)
+static void co_fn do_measure(void *arg)
 {
     export_window *w = arg;
     uint64_t copyable = 0;
@@ -189,7 +189,7 @@ static void do_measure(void *arg)
     buf_done(&run.last);
 }
 
-int storage_export_size(storage *s, const export_order *o, export_size *ret, err_info *err)
+int co_fn storage_export_size(storage *s, const export_order *o, export_size *ret, err_info *err)
 {
     must_be_home(s);
     storage_table *t = table_find(s, &o->table);
@@ -226,7 +226,7 @@ static void end_at(export_window *w, bytes end)
 
 /* Ends the window after about `wanted` bytes of the range, found by bisecting the first 8 bytes of
  * its keys. If those do not tell its keys apart, the window takes the whole range. */
-static void end_inside(export_window *w, key_range k, uint64_t wanted)
+static void co_fn end_inside(export_window *w, key_range k, uint64_t wanted)
 {
     uint64_t low = key_head(k.from, 0), high = k.to.p ? key_head(k.to, 0) : UINT64_MAX;
     uint8_t head[8];
@@ -251,7 +251,7 @@ static void end_inside(export_window *w, key_range k, uint64_t wanted)
 
 /* A window prefers to end with a range. Its files then do not span the gap to the next one, which
  * another sender's files fill. Returns true if the ranges have too little data to copy blocks. */
-static bool choose_end(export_window *w)
+static bool co_fn choose_end(export_window *w)
 {
     uint64_t sum = 0;
     for (uint32_t i = 0; i < w->n_ranges; i++) {
@@ -294,7 +294,7 @@ static void isolate_corruption(export_window *w)
     }
 }
 
-static void do_open(void *arg)
+static void co_fn do_open(void *arg)
 {
     export_window *w = arg;
     entry_run run;
@@ -313,8 +313,8 @@ static void do_open(void *arg)
             vec_push(&w->files, sstable_ref(w->version->sstables[i]));
 }
 
-int export_window_open(storage *s, const export_order *o, uint64_t size, export_window **ret,
-                       err_info *err)
+int co_fn export_window_open(storage *s, const export_order *o, uint64_t size, export_window **ret,
+                             err_info *err)
 {
     must_be_home(s);
     storage_table *t = table_find(s, &o->table);
@@ -371,7 +371,7 @@ static void put_merged(export_window *w)
 
 /* Whether to send the file as blocks. The receiver then needs its dictionary, which does not pay
  * for a small part of the file. A corrupt file is sent as entries, which the receiver validates. */
-static bool is_worth_copying(export_window *w, sstable *t)
+static bool co_fn is_worth_copying(export_window *w, sstable *t)
 {
     const uint64_t least = (uint64_t)sstable_get_encoding(t).dictionary_bytes * DICTIONARY_DIVISOR;
     uint64_t n = 0;
@@ -381,7 +381,7 @@ static bool is_worth_copying(export_window *w, sstable *t)
 }
 
 /* Appends the ITEM_FILE of a file, and decides whether its blocks are copied. */
-static int announce(export_window *w, sstable *t)
+static int co_fn announce(export_window *w, sstable *t)
 {
     const sstable_encoding encoding = sstable_get_encoding(t);
     buf part = {0};
@@ -404,7 +404,7 @@ static int announce(export_window *w, sstable *t)
 }
 
 /* The file's entries from w->from up to `to`. Returns 1 if the page was full first. */
-static int put_entries(export_window *w, sstable *t, bytes to)
+static int co_fn put_entries(export_window *w, sstable *t, bytes to)
 {
     scan s;
     arena sources;
@@ -426,7 +426,7 @@ static int put_entries(export_window *w, sstable *t, bytes to)
     return r < 0 ? r : run.full;
 }
 
-static int put_blocks(export_window *w, sstable *t)
+static int co_fn put_blocks(export_window *w, sstable *t)
 {
     inner_blocks *b = &w->blocks;
     size_t room = w->out_max - w->out->n;
@@ -453,7 +453,7 @@ static void next_range(export_window *w)
     w->announced = false;
 }
 
-static int begin_range(export_window *w, sstable *t, key_range k)
+static int co_fn begin_range(export_window *w, sstable *t, key_range k)
 {
     if (!export_touches(&(export_order){.ranges = &k, .n_ranges = 1}, t)) {
         next_range(w);
@@ -467,7 +467,7 @@ static int begin_range(export_window *w, sstable *t, key_range k)
     return r;
 }
 
-static int put_item(export_window *w)
+static int co_fn put_item(export_window *w)
 {
     sstable *t = w->files.p[w->file];
     key_range k = w->ranges[w->range];
@@ -489,7 +489,7 @@ static int put_item(export_window *w)
     return r < 0 ? r : 0;
 }
 
-static void do_read(void *arg)
+static void co_fn do_read(void *arg)
 {
     export_window *w = arg;
     if (w->merged_at < w->merged.n)
@@ -498,7 +498,7 @@ static void do_read(void *arg)
         w->result = put_item(w);
 }
 
-int export_window_read(export_window *w, uint32_t max_bytes, buf *out, err_info *err)
+int co_fn export_window_read(export_window *w, uint32_t max_bytes, buf *out, err_info *err)
 {
     must_be_home(w->storage);
     must(max_bytes > 0);
@@ -516,7 +516,7 @@ static void do_close(void *arg)
     release_files(arg);
 }
 
-export_window *export_window_close(export_window *w)
+export_window *co_fn export_window_close(export_window *w)
 {
     if (!w)
         return NULL;

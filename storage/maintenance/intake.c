@@ -92,7 +92,7 @@ static void forget_source(intake *x)
     arena_reset(&x->source.keys);
 }
 
-static int end_file(intake *x)
+static int co_fn end_file(intake *x)
 {
     sstable *t;
     int r = 0;
@@ -165,7 +165,7 @@ static int put_entries(intake *x, bytes entries)
 
 /* ---- the items of a window ---- */
 
-static int take_file(intake *x, reader *in)
+static int co_fn take_file(intake *x, reader *in)
 {
     uint64_t level = rd_vint(in);
     const unsigned blocks = rd_u8(in), format = blocks ? blocks + 1 : 0;
@@ -200,7 +200,7 @@ static int take_last_key(intake *x, reader *in)
     return refuse(x, sstable_writer_end_copy(x->file.writer, key, &x->err));
 }
 
-static int take_item(intake *x, uint8_t tag, reader *in)
+static int co_fn take_item(intake *x, uint8_t tag, reader *in)
 {
     bytes entries;
     switch (tag) {
@@ -219,7 +219,7 @@ static int take_item(intake *x, uint8_t tag, reader *in)
 }
 
 /* Writes the page's items up to the next ITEM_FILE, after which worker 0 must plan that file. */
-static void do_put_items(void *arg)
+static void co_fn do_put_items(void *arg)
 {
     intake *x = arg;
     uint8_t tag;
@@ -237,7 +237,7 @@ static void plan_file(intake *x)
     x->density = density_choose(x->storage, x->table, &job, &x->options).density;
 }
 
-int intake_put_items(intake *x, bytes page, err_info *err)
+int co_fn intake_put_items(intake *x, bytes page, err_info *err)
 {
     storage *s = x->storage;
     must_be_home(s);
@@ -314,13 +314,13 @@ static int co_fn publish_fresh(intake *x, err_info *err)
     return r;
 }
 
-static void do_finish(void *arg)
+static void co_fn do_finish(void *arg)
 {
     intake *x = arg;
     x->result = end_file(x);
 }
 
-int intake_publish(intake *x, err_info *err)
+int co_fn intake_publish(intake *x, err_info *err)
 {
     must_be_home(x->storage);
     int r = x->file.writer ? intake_run(x, do_finish, err) : 0;
@@ -335,7 +335,7 @@ int intake_publish(intake *x, err_info *err)
     return r;
 }
 
-intake *intake_free(intake *x)
+intake *co_fn intake_free(intake *x)
 {
     if (!x)
         return NULL;

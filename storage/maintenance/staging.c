@@ -36,7 +36,7 @@ bool staging_wants(const staging *s, bytes key)
 }
 
 /* Seeks to the end of each range, and checks that the next key lies in another range. */
-int staging_wants_all(const staging *s, sstable *t, err_info *err)
+int co_fn staging_wants_all(const staging *s, sstable *t, err_info *err)
 {
     sstable_iter *it = sstable_iter_new(t);
     int r = sstable_iter_seek(it, BYTES_EMPTY, false, err);
@@ -96,7 +96,7 @@ typedef struct lookup {
     bool found_redundant; /* at least one entry was redundant */
 } lookup;
 
-static void enter_partition(lookup *l, bytes prefix)
+static void co_fn enter_partition(lookup *l, bytes prefix)
 {
     const uint64_t least = key_head(prefix, 0), most = key_head(prefix, 0xff);
     l->partition.n = l->possible.n = 0;
@@ -115,7 +115,7 @@ static bool is_before(const sstable_iter *it, bytes key)
 }
 
 /* Moves the cursor forward to the key. Returns 1 if the SSTable has an entry with it. */
-static int cursor_find(cursor *c, bytes key, err_info *err)
+static int co_fn cursor_find(cursor *c, bytes key, err_info *err)
 {
     const bool is_new = !c->it;
     int r = 0;
@@ -147,7 +147,7 @@ static int add_known(lookup *l, uint8_t part, bytes value, err_info *err)
 }
 
 /* Returns 1 if the value adds nothing to the entries of its key in the other SSTables. */
-static int is_redundant(const staging *s, lookup *l, bytes key, bytes value, err_info *err)
+static int co_fn is_redundant(const staging *s, lookup *l, bytes key, bytes value, err_info *err)
 {
     int r = check_key(s, key, err);
     if (r < 0)
@@ -178,7 +178,7 @@ typedef struct trim {
     buf last;
 } trim;
 
-static int keep_entry(trim *x, bytes key, bytes value, err_info *err)
+static int co_fn keep_entry(trim *x, bytes key, bytes value, err_info *err)
 {
     if (x->last.n && bytes_cmp(buf_view(&x->last), key) >= 0)
         return err_set(err, ERR_CORRUPT, "the keys of an SSTable do not ascend");
@@ -194,7 +194,7 @@ static int keep_entry(trim *x, bytes key, bytes value, err_info *err)
     return r < 0 ? r : add_entry(x->staging, x->writer, key, value, err);
 }
 
-static int keep_range(trim *x, sstable_iter *it, const key_range *k, err_info *err)
+static int co_fn keep_range(trim *x, sstable_iter *it, const key_range *k, err_info *err)
 {
     int r = sstable_iter_seek(it, k->from, false, err);
     while (r == 0 && sstable_iter_valid(it) &&
@@ -207,7 +207,8 @@ static int keep_range(trim *x, sstable_iter *it, const key_range *k, err_info *e
 }
 
 /* Copies the wanted entries to the new file `to`. Returns 1 if there are none, and it is empty. */
-static int copy_wanted(const staging *s, sstable *t, lookup *others, const char *to, err_info *err)
+static int co_fn copy_wanted(const staging *s, sstable *t, lookup *others, const char *to,
+                             err_info *err)
 {
     trim x = {s, to, others, s->options};
     sstable_iter *it = NULL;
@@ -229,7 +230,7 @@ static int copy_wanted(const staging *s, sstable *t, lookup *others, const char 
     return r < 0 ? r : !x.writer;
 }
 
-int staging_trim(const staging *s, const char *from, const char *to, err_info *err)
+int co_fn staging_trim(const staging *s, const char *from, const char *to, err_info *err)
 {
     sstable *t;
     int r = sstable_open(s->env, &(sstable_source){from}, &t, err);
@@ -267,13 +268,13 @@ static bool has_one_link(env *e, const char *path)
     return env_file_id(e, path, &id, NULL) == 0 && id.links == 1;
 }
 
-static int open_staged(reduction *x, const char *path, sstable **ret)
+static int co_fn open_staged(reduction *x, const char *path, sstable **ret)
 {
     const sstable_source from = {path, .descriptors = &x->descriptors};
     return sstable_open(x->staging.env, &from, ret, x->err);
 }
 
-static int add_settled(reduction *x, const char *path)
+static int co_fn add_settled(reduction *x, const char *path)
 {
     sstable *t;
     int r = open_staged(x, path, &t);
@@ -291,7 +292,7 @@ static cursor cursor_of(sstable *t)
 typedef enum reduced { REDUCED_PARTLY, REDUCED_WHOLLY, REDUCED_NOTHING } reduced;
 
 /* Writes the entries of t that the settled SSTables lack to `to`. Returns a `reduced`. */
-static int copy_missing(reduction *x, sstable *t, const char *to)
+static int co_fn copy_missing(reduction *x, sstable *t, const char *to)
 {
     const cursor span = cursor_of(t);
     lookup l = {0};
@@ -313,7 +314,7 @@ static int copy_missing(reduction *x, sstable *t, const char *to)
     return r < 0 ? r : !l.found_redundant ? REDUCED_NOTHING : r ? REDUCED_WHOLLY : REDUCED_PARTLY;
 }
 
-static int reduce_file(reduction *x, uint64_t generation)
+static int co_fn reduce_file(reduction *x, uint64_t generation)
 {
     env *e = x->staging.env;
     const char *path = path_of(x, generation, "-Data.ldb"), *rest = path_of(x, generation, ".rest");
@@ -333,8 +334,8 @@ static int reduce_file(reduction *x, uint64_t generation)
     return r < 0 ? r : add_settled(x, path);
 }
 
-int staging_reduce(const staging *s, const char *directory, const uint64_t *generations, size_t n,
-                   err_info *err)
+int co_fn staging_reduce(const staging *s, const char *directory, const uint64_t *generations,
+                         size_t n, err_info *err)
 {
     const key_range all = {BYTES_EMPTY, BYTES_NULL};
     reduction x = {*s, directory, .descriptors = DESCRIPTORS_MAX, .err = err};

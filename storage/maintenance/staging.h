@@ -21,18 +21,18 @@ typedef struct staging {
 
 bool staging_wants(const staging *s, bytes storage_key);
 /* Returns 1 if all entries of the SSTable are wanted, and otherwise 0. */
-int staging_wants_all(const staging *s, sstable *t, err_info *err);
+int co_fn staging_wants_all(const staging *s, sstable *t, err_info *err);
 /* Copies the wanted entries of an SSTable to the new file `to`, which is empty if there are none.
  * Returns 1, and writes nothing, if all entries are wanted. */
-int staging_trim(const staging *s, const char *from, const char *to, err_info *err);
+int co_fn staging_trim(const staging *s, const char *from, const char *to, err_info *err);
 
 /* Rewrites these SSTables of a directory, in this order, without redundant entries. An entry is
  * redundant if the directory's other SSTables, and those rewritten before, give the same rows
  * without it.
  * An SSTable that keeps no entry becomes the empty file <generation>.empty. One that is missing is
  * skipped, and so is one with other hard links, whose rewrite would free no space. */
-int staging_reduce(const staging *s, const char *directory, const uint64_t *generations, size_t n,
-                   err_info *err);
+int co_fn staging_reduce(const staging *s, const char *directory, const uint64_t *generations,
+                         size_t n, err_info *err);
 
 /* The files below a directory, except in hidden folders. What cannot be read is left out. */
 typedef struct file_census {

@@ -22,7 +22,7 @@ static bytes behind_part(bytes key, bytes prefix)
 
 /* ---- limits ---- */
 
-int read_checkpoint(reading *r)
+int co_fn read_checkpoint(reading *r)
 {
     if (++r->steps % YIELD_EVERY)
         return 0;
@@ -85,7 +85,7 @@ scan_demand read_demand(const void *arg)
 
 /* ---- one partition by scan ---- */
 
-static int read_prelude(range_walk *w)
+static int co_fn read_prelude(range_walk *w)
 {
     reading *r = w->r;
     scan *s = &r->scan;
@@ -113,7 +113,7 @@ static int read_prelude(range_walk *w)
     return result;
 }
 
-static int read_scanned_row(range_walk *w, bytes clustering)
+static int co_fn read_scanned_row(range_walk *w, bytes clustering)
 {
     deletion d = w->p->deletion;
     int result = w->has_ranges ? read_ranges_row(w, clustering, &d) : 0;
@@ -122,7 +122,7 @@ static int read_scanned_row(range_walk *w, bytes clustering)
 
 /* Walks the rows from where the scan stands to the last one inside [from, to); to null: of the
  * partition. */
-static int read_scanned_rows(range_walk *w, bytes from, bytes to)
+static int co_fn read_scanned_rows(range_walk *w, bytes from, bytes to)
 {
     reading *r = w->r;
     scan *s = &r->scan;
@@ -157,7 +157,7 @@ static void begin_ranges(range_walk *w, bytes from, bytes to)
 }
 
 /* One slice of rows, cut at the resume position. */
-static int take_slice(range_walk *w, bytes start, bytes end, bytes resume)
+static int co_fn take_slice(range_walk *w, bytes start, bytes end, bytes resume)
 {
     reading *r = w->r;
     const read_command *c = r->command;
@@ -185,7 +185,7 @@ static int take_slice(range_walk *w, bytes start, bytes end, bytes resume)
     return result < 0 ? result : read_scanned_rows(w, from, to);
 }
 
-static int read_slices(range_walk *w, bytes resume)
+static int co_fn read_slices(range_walk *w, bytes resume)
 {
     reading *r = w->r;
     const read_command *c = r->command;
@@ -227,7 +227,7 @@ void read_push_partition(reading *r, const partition *p)
     res->partitions[res->n_partitions++] = *p;
 }
 
-int read_partition(reading *r, bytes key, bytes prefix)
+int co_fn read_partition(reading *r, bytes key, bytes prefix)
 {
     const read_command *c = r->command;
     partition p = {.key = key, .deletion = DELETION_NONE};

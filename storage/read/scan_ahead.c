@@ -123,7 +123,7 @@ static void co_fn start_blocks(const scan *s, const scan_source *x)
     sstable_start_blocks(x->table, first_key_of(s, x), s->backward, &slice);
 }
 
-void scan_start_files(scan *s, scan_source **sources, unsigned n_sources)
+void co_fn scan_start_files(scan *s, scan_source **sources, unsigned n_sources)
 {
     unsigned n = 0;
     for (unsigned i = 0; i < n_sources; i++) {

@@ -49,7 +49,7 @@ static int co_fn append_truncation(storage *s, bytes edit, err_info *err)
     return r < 0 ? r : commitlog_wait(&w, err);
 }
 
-void restore_note_truncation(storage *s, storage_table *t, bool drop)
+void co_fn restore_note_truncation(storage *s, storage_table *t, bool drop)
 {
     must_be_home(s);
     if (!archiving_is_on(&s->o.archiving) || folder_is_index(t->directory))
@@ -210,7 +210,7 @@ static int co_fn plan_publish(plan *p, err_info *err)
     return r;
 }
 
-int restore_plan_replay(storage *s, err_info *err)
+int co_fn restore_plan_replay(storage *s, err_info *err)
 {
     restore_bound bound;
     if (!s->o.archiving.restore_command)

@@ -388,7 +388,7 @@ static void mark_all(survey *x)
     }
 }
 
-int restore_folders(storage *s, err_info *err)
+int co_fn restore_folders(storage *s, err_info *err)
 {
     survey x = {.storage = s};
     arena_init(&x.arena, 4096);

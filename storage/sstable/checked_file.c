@@ -23,7 +23,7 @@ struct checked_file {
 
 /* ---- bytes ---- */
 
-static int load_piece(checked_file *c, uint64_t number, err_info *err)
+static int co_fn load_piece(checked_file *c, uint64_t number, err_info *err)
 {
     uint64_t at = number * PIECE_BYTES;
     size_t n = c->size - at < PIECE_BYTES ? c->size - at : PIECE_BYTES;
@@ -47,7 +47,7 @@ static int load_piece(checked_file *c, uint64_t number, err_info *err)
     return 0;
 }
 
-int checked_file_read(checked_file *c, uint64_t offset, void *p, size_t n, err_info *err)
+int co_fn checked_file_read(checked_file *c, uint64_t offset, void *p, size_t n, err_info *err)
 {
     if (offset > c->size || n > c->size - offset)
         return err_set(err, ERR_CORRUPT, "offset %" PRIu64 " is beyond its end", offset);
@@ -63,14 +63,14 @@ int checked_file_read(checked_file *c, uint64_t offset, void *p, size_t n, err_i
     return 0;
 }
 
-static int read_source(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
+static int co_fn read_source(void *arg, uint64_t offset, void *p, size_t n, err_info *err)
 {
     return checked_file_read(arg, offset, p, n, err);
 }
 
 /* ---- blocks ---- */
 
-static int open_content(checked_file *c, sstable_content *x, err_info *err)
+static int co_fn open_content(checked_file *c, sstable_content *x, err_info *err)
 {
     file_footer f;
     int r = footer_read(read_source, c, c->size, &f, err);
@@ -89,7 +89,7 @@ static int open_content(checked_file *c, sstable_content *x, err_info *err)
     return table_reader_open(&in, &x->table, err);
 }
 
-static int check_blocks(checked_file *c, err_info *err)
+static int co_fn check_blocks(checked_file *c, err_info *err)
 {
     sstable_content x = {0};
     page_hold held = {0};
@@ -129,7 +129,7 @@ checked_file *checked_file_free(checked_file *c)
     return NULL;
 }
 
-int checked_file_open(sstable *t, const atomic_bool *stop, checked_file **ret, err_info *err)
+int co_fn checked_file_open(sstable *t, const atomic_bool *stop, checked_file **ret, err_info *err)
 {
     checked_file *c = checked_file_new(t->env, NULL, t->size, stop);
     c->table = t;
@@ -141,7 +141,7 @@ int checked_file_open(sstable *t, const atomic_bool *stop, checked_file **ret, e
     return r;
 }
 
-int sstable_check_file(env *e, file *f, const atomic_bool *stop, err_info *err)
+int co_fn sstable_check_file(env *e, file *f, const atomic_bool *stop, err_info *err)
 {
     uint64_t size;
     int r = file_size(f, &size, err);
@@ -153,7 +153,7 @@ int sstable_check_file(env *e, file *f, const atomic_bool *stop, err_info *err)
     return r;
 }
 
-bool sstable_confirm_damage(sstable *t, const atomic_bool *stop)
+bool co_fn sstable_confirm_damage(sstable *t, const atomic_bool *stop)
 {
     sstable_iter *it = NULL;
     err_info why;

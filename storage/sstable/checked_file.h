@@ -12,12 +12,12 @@
 #include "storage/sstable/sstable.h"
 
 typedef struct checked_file checked_file;
-int checked_file_open(sstable *t, const atomic_bool *stop, checked_file **ret, err_info *err);
-int checked_file_read(checked_file *c, uint64_t offset, void *p, size_t n, err_info *err);
+int co_fn checked_file_open(sstable *t, const atomic_bool *stop, checked_file **ret, err_info *err);
+int co_fn checked_file_read(checked_file *c, uint64_t offset, void *p, size_t n, err_info *err);
 checked_file *checked_file_free(checked_file *c); /* NULL is fine; returns NULL */
 
 /* Only verifies the checksums, for a file that belongs to no table. */
-int sstable_check_file(env *e, file *f, const atomic_bool *stop, err_info *err);
+int co_fn sstable_check_file(env *e, file *f, const atomic_bool *stop, err_info *err);
 /* Call this after ERR_CORRUPT. It reads the SSTable as a compaction would, which logs the damage
  * and marks the file as suspect. Returns false if this read found no damage. */
-bool sstable_confirm_damage(sstable *t, const atomic_bool *stop);
+bool co_fn sstable_confirm_damage(sstable *t, const atomic_bool *stop);

@@ -48,7 +48,7 @@ static int decode_footer(const uint8_t *p, uint64_t at, file_footer *f, err_info
     return 0;
 }
 
-int footer_read(chunk_source read, void *arg, uint64_t size, file_footer *ret, err_info *err)
+int co_fn footer_read(chunk_source read, void *arg, uint64_t size, file_footer *ret, err_info *err)
 {
     uint8_t end[FOOTER_BYTES];
     *ret = (file_footer){0};
@@ -60,7 +60,8 @@ int footer_read(chunk_source read, void *arg, uint64_t size, file_footer *ret, e
     return decode_footer(end, size - FOOTER_BYTES, ret, err);
 }
 
-int footer_read_index(chunk_source read, void *arg, const file_footer *f, bytes *ret, err_info *err)
+int co_fn footer_read_index(chunk_source read, void *arg, const file_footer *f, bytes *ret,
+                            err_info *err)
 {
     uint8_t *p = xmalloc(f->index_bytes + 1);
     int r = read(arg, f->index_at, p, f->index_bytes, err);

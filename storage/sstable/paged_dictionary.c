@@ -28,7 +28,7 @@ static int co_fn read_packed(const paged_index *x, page **ret, err_info *err)
     return r;
 }
 
-int paged_check_redundant_parts(const paged_index *x, err_info *err)
+int co_fn paged_check_redundant_parts(const paged_index *x, err_info *err)
 {
     int r = paged_check_filters(x, err);
     for (unsigned i = 0; r == 0 && x->dictionary && i < DICTIONARY_COPIES; i++) {
@@ -39,7 +39,7 @@ int paged_check_redundant_parts(const paged_index *x, err_info *err)
     return r;
 }
 
-int paged_copy_dictionary(const paged_index *x, buf *out, err_info *err)
+int co_fn paged_copy_dictionary(const paged_index *x, buf *out, err_info *err)
 {
     page *p = NULL;
     int r = x->facts.dictionary_bytes ? read_packed(x, &p, err) : 0;
@@ -92,8 +92,8 @@ bool paged_has_corrupt_dictionary(const paged_index *x)
     return x->dictionary && x->dictionary->is_corrupt;
 }
 
-int paged_decode_block(const paged_index *x, const block_place *at, bytes stored, uint8_t *to,
-                       err_info *err)
+int co_fn paged_decode_block(const paged_index *x, const block_place *at, bytes stored, uint8_t *to,
+                             err_info *err)
 {
     page *p = x->dictionary ? page_pin(&x->dictionary->slot, false) : NULL;
     int r = x->dictionary && !p ? fetch_dictionary(x, &p, err) : 0;

@@ -19,7 +19,7 @@ static int co_fn read_filter(const paged_index *x, const section *s, bool cached
     return paged_read_part(x, &part, cached, ret, err);
 }
 
-int paged_check_filters(const paged_index *x, err_info *err)
+int co_fn paged_check_filters(const paged_index *x, err_info *err)
 {
     int r = 0;
     for (const section *s = x->sections; r == 0 && s < x->sections + x->heads.n; s++) {
@@ -42,7 +42,7 @@ static page *co_fn hold_filter(const paged_index *x, section *s, bool is_scan)
     return p;
 }
 
-void paged_copy_filter(const paged_index *x, uint32_t block, buf *out)
+void co_fn paged_copy_filter(const paged_index *x, uint32_t block, buf *out)
 {
     page *p = hold_filter(x, &x->sections[paged_section_number(x, block)], true);
     if (p)
@@ -75,7 +75,7 @@ static bool co_fn load_section(paged_index *x, const section *s)
     return r == 0 || r == ERR_CORRUPT;
 }
 
-bool paged_load_filter(paged_index *x, filter_rank rank, unsigned sections)
+bool co_fn paged_load_filter(paged_index *x, filter_rank rank, unsigned sections)
 {
     page_cache *c = x->from.cache;
     if (x->next_to_load == 0 &&
@@ -125,17 +125,17 @@ static inline bool co_fn probe(const paged_index *x, bytes partition_prefix, boo
                          bloom_hash(partition_prefix), is_scan);
 }
 
-bool paged_may_contain(const paged_index *x, bytes partition_prefix)
+bool co_fn paged_may_contain(const paged_index *x, bytes partition_prefix)
 {
     return probe(x, partition_prefix, false);
 }
 
-bool paged_may_contain_for_scan(const paged_index *x, bytes partition_prefix)
+bool co_fn paged_may_contain_for_scan(const paged_index *x, bytes partition_prefix)
 {
     return probe(x, partition_prefix, true);
 }
 
-bool paged_may_have_prelude(const paged_index *x, bytes key)
+bool co_fn paged_may_have_prelude(const paged_index *x, bytes key)
 {
     if (x->facts.filter_bytes == 0 || x->facts.format == SSTABLE_FORMAT_2)
         return true;

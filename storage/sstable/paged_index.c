@@ -133,8 +133,8 @@ static bool take_summary(paged_index *x, const file_footer *f)
     return good;
 }
 
-int paged_index_open(const page_source *from, const file_footer *f, paged_index **ret,
-                     err_info *err)
+int co_fn paged_index_open(const page_source *from, const file_footer *f, paged_index **ret,
+                           err_info *err)
 {
     paged_index *x = xzalloc(sizeof *x);
     int r = footer_read_index(from->read, from->arg, f, &x->summary, err);
@@ -258,8 +258,8 @@ static bool is_well_formed(const paged_index *x, const section *s, const page *p
     return n * RECORD_BYTES + separators == p->size && blocks == s->block_bytes;
 }
 
-int paged_read_part(const paged_index *x, const file_part *part, bool cached, page **ret,
-                    err_info *err)
+int co_fn paged_read_part(const paged_index *x, const file_part *part, bool cached, page **ret,
+                          err_info *err)
 {
     const size_t n = part->size - CHUNK_CHECK;
     page *p = page_new(part->size, cached && part->n == n);
@@ -352,8 +352,8 @@ static record_range guess_records(const paged_index *x, uint32_t i, const uint8_
     return includes ? (record_range){first, GUESSED_RECORDS} : (record_range){0, n};
 }
 
-int paged_find_block(const paged_index *x, page_hold *h, bytes key, uint32_t *ret_block,
-                     err_info *err)
+int co_fn paged_find_block(const paged_index *x, page_hold *h, bytes key, uint32_t *ret_block,
+                           err_info *err)
 {
     uint32_t i = paged_find_section(x, key);
     const section *s = &x->sections[i];
@@ -375,8 +375,8 @@ int paged_find_block(const paged_index *x, page_hold *h, bytes key, uint32_t *re
     return 0;
 }
 
-int paged_find_share(const paged_index *x, page_hold *h, double share, uint32_t *ret_block,
-                     err_info *err)
+int co_fn paged_find_share(const paged_index *x, page_hold *h, double share, uint32_t *ret_block,
+                           err_info *err)
 {
     uint32_t i = 0, n = x->heads.n;
     double at = share * (double)x->sections[n].content_offset;
@@ -403,7 +403,8 @@ int paged_find_share(const paged_index *x, page_hold *h, double share, uint32_t 
     return 0;
 }
 
-int paged_place(const paged_index *x, page_hold *h, uint32_t block, block_place *ret, err_info *err)
+int co_fn paged_place(const paged_index *x, page_hold *h, uint32_t block, block_place *ret,
+                      err_info *err)
 {
     const section *s = &x->sections[h->section];
     if (block - s->first_block >= blocks_of(s))
@@ -422,8 +423,8 @@ int paged_place(const paged_index *x, page_hold *h, uint32_t block, block_place 
     return 0;
 }
 
-int paged_count_values(const paged_index *x, page_hold *h, uint32_t block, uint32_t *ret,
-                       err_info *err)
+int co_fn paged_count_values(const paged_index *x, page_hold *h, uint32_t block, uint32_t *ret,
+                             err_info *err)
 {
     block_place at;
     int r = paged_place(x, h, block, &at, err);
@@ -438,8 +439,8 @@ int paged_count_values(const paged_index *x, page_hold *h, uint32_t block, uint3
     return 0;
 }
 
-int paged_describe(const paged_index *x, page_hold *h, uint32_t block, block_facts *ret,
-                   err_info *err)
+int co_fn paged_describe(const paged_index *x, page_hold *h, uint32_t block, block_facts *ret,
+                         err_info *err)
 {
     block_place at;
     int r = paged_place(x, h, block, &at, err);
@@ -458,7 +459,7 @@ int paged_describe(const paged_index *x, page_hold *h, uint32_t block, block_fac
     return 0;
 }
 
-uint64_t paged_locate(const paged_index *x, uint32_t block)
+uint64_t co_fn paged_locate(const paged_index *x, uint32_t block)
 {
     if (block >= x->facts.blocks)
         return x->sections[x->heads.n].offset;

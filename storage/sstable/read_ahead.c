@@ -41,7 +41,7 @@ static void prefetch(const sstable *t, extent offsets)
 
 /* Returns the range of positions of a block. In format 1, `at` may count bytes before
  * compression. */
-static extent locate(const read_ahead *a, const block_place *at)
+static extent co_fn locate(const read_ahead *a, const block_place *at)
 {
     const table_reader *table = a->content->table;
     if (!a->content->chunks)
@@ -297,8 +297,8 @@ static bool keeps_block(const read_ahead *a, bool cursor_keeps)
     return cache && !lru_cache_is_full(cache);
 }
 
-int read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, block **ret,
-                     err_info *err)
+int co_fn read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, block **ret,
+                           err_info *err)
 {
     read_ahead *a = c->ahead;
     const extent b = locate(a, at);
@@ -333,7 +333,7 @@ static void start_page(const sstable *t, section_place s)
         prefetch(t, (extent){s.page_offset, s.end});
 }
 
-void sstable_start_page(sstable *t, bytes key)
+void co_fn sstable_start_page(sstable *t, bytes key)
 {
     sstable_index *x;
     if (sstable_get_index(t, &x, NULL) < 0 || !x->content.paged || !table_blocks(x->content.table))
@@ -360,7 +360,7 @@ static void co_fn prefetch_from_block(read_ahead *a, page_hold *page, const bloc
     prefetch(a->table, orient(a, b));
 }
 
-void sstable_start_blocks(sstable *t, bytes key, bool backward, const sstable_slice *slice)
+void co_fn sstable_start_blocks(sstable *t, bytes key, bool backward, const sstable_slice *slice)
 {
     sstable_index *x;
     if (sstable_get_index(t, &x, NULL) < 0)
@@ -389,7 +389,7 @@ static void start_pages_of(const read_ahead *a, const uint32_t *numbers, unsigne
 }
 
 /* Nearby blocks share a device read, and blocks within the run's window need none. */
-void read_ahead_start_blocks(const read_ahead *a, const uint32_t *numbers, unsigned n)
+void co_fn read_ahead_start_blocks(const read_ahead *a, const uint32_t *numbers, unsigned n)
 {
     const table_reader *table = a->content->table;
     page_hold page = {0};

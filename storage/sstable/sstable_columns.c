@@ -1,7 +1,7 @@
 /* sstable_columns.c: reads the column types that a file records. See sstable.h. */
 #include "storage/sstable/sstable_internal.h"
 
-int sstable_read_columns(sstable *t, arena *a, bytes *ret, err_info *err)
+int co_fn sstable_read_columns(sstable *t, arena *a, bytes *ret, err_info *err)
 {
     const bytes key = BYTES_LIT("\x02" SSTABLE_COLUMNS);
     sstable_index *x;

@@ -85,7 +85,7 @@ static int open_and_read(void *arg, err_info *err)
     return r;
 }
 
-int sstable_read_bytes(sstable *t, uint64_t offset, void *p, size_t n, err_info *err)
+int co_fn sstable_read_bytes(sstable *t, uint64_t offset, void *p, size_t n, err_info *err)
 {
     file *f = atomic_load_explicit(&t->file, memory_order_acquire);
     if (__builtin_expect(f != NULL, 1))

@@ -36,14 +36,14 @@ bool sstable_wants_filter(const sstable *t)
     return page_cache_has_room(t->pages, t->bloom_bytes, rank_of(t));
 }
 
-bool sstable_load_filter_step(sstable *t)
+bool co_fn sstable_load_filter_step(sstable *t)
 {
     sstable_index *x;
     return sstable_get_index(t, &x, NULL) == 0 &&
            paged_load_filter(x->content.paged, rank_of(t), SECTIONS_PER_STEP);
 }
 
-void sstable_load_filter(sstable *t)
+void co_fn sstable_load_filter(sstable *t)
 {
     if (!sstable_wants_filter(t))
         return;
@@ -51,7 +51,7 @@ void sstable_load_filter(sstable *t)
         env_give_way(t->env, true);
 }
 
-bool sstable_may_contain_for_scan(sstable *t, bytes partition_prefix)
+bool co_fn sstable_may_contain_for_scan(sstable *t, bytes partition_prefix)
 {
     sstable_index *x;
     if (t->legacy)
@@ -71,7 +71,7 @@ static bool co_fn may_have_prelude(const paged_index *x, bytes partition_prefix,
     return may;
 }
 
-uint8_t sstable_parts_in_partition(sstable *t, bytes partition_prefix, uint8_t parts)
+uint8_t co_fn sstable_parts_in_partition(sstable *t, bytes partition_prefix, uint8_t parts)
 {
     sstable_index *x;
     parts &= t->stats.parts;
@@ -86,7 +86,7 @@ uint8_t sstable_parts_in_partition(sstable *t, bytes partition_prefix, uint8_t p
     return parts;
 }
 
-int sstable_check_redundant_parts(sstable *t, err_info *err)
+int co_fn sstable_check_redundant_parts(sstable *t, err_info *err)
 {
     sstable_content c = {.source = sstable_read_file, .arg = t};
     err_info why;

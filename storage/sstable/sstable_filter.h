@@ -15,9 +15,9 @@
 bool sstable_wants_filter(const sstable *t);
 /* Loads the filters of the next few sections, and first the file's summary if that is not in
  * memory. Returns true if more sections remain. */
-bool sstable_load_filter_step(sstable *t);
+bool co_fn sstable_load_filter_step(sstable *t);
 /* Loads the whole filter, if the cache has room for it. */
-void sstable_load_filter(sstable *t);
+void co_fn sstable_load_filter(sstable *t);
 /* Like sstable_may_contain, for a caller that asks for many keys in order, such as a compaction.
  * The pages that it reads do not displace those of other reads. May be called on a coroutine. */
 bool co_fn sstable_may_contain_for_scan(sstable *t, bytes partition_prefix);

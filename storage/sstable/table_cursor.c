@@ -217,7 +217,7 @@ static int charge(table_cursor *c, size_t size, err_info *err)
 
 /* A block with a large value is read beside its stored form, so it needs twice its size at first.
  */
-static int read_block(table_cursor *c, uint32_t number, int64_t hop, err_info *err)
+static int co_fn read_block(table_cursor *c, uint32_t number, int64_t hop, err_info *err)
 {
     block_place at;
     int r = table_place_block(c->table, &c->page, number, &at, err);
@@ -232,7 +232,7 @@ static int read_block(table_cursor *c, uint32_t number, int64_t hop, err_info *e
     return r;
 }
 
-static int get_block(table_cursor *c, uint32_t number, int64_t hop, err_info *err)
+static int co_fn get_block(table_cursor *c, uint32_t number, int64_t hop, err_info *err)
 {
     block *b = table_cached_block(c->table, number);
     if (!b)
@@ -257,7 +257,7 @@ static void leave(table_cursor *c, uint32_t number)
 }
 
 /* Into a block that there is. */
-static int enter(table_cursor *c, uint32_t number, err_info *err)
+static int co_fn enter(table_cursor *c, uint32_t number, err_info *err)
 {
     if (c->block && c->number == number)
         return 0;
@@ -267,7 +267,7 @@ static int enter(table_cursor *c, uint32_t number, err_info *err)
 }
 
 /* Advances *number past any value blocks. `direction` is 1 or -1. */
-static int skip_value_blocks(table_cursor *c, uint32_t *number, int direction, err_info *err)
+static int co_fn skip_value_blocks(table_cursor *c, uint32_t *number, int direction, err_info *err)
 {
     for (; *number < table_blocks(c->table); *number += (uint32_t)direction) {
         block_place at;
@@ -280,7 +280,7 @@ static int skip_value_blocks(table_cursor *c, uint32_t *number, int direction, e
     return 0;
 }
 
-int table_cursor_first(table_cursor *c, uint32_t number, err_info *err)
+int co_fn table_cursor_first(table_cursor *c, uint32_t number, err_info *err)
 {
     int r = c->has_value_blocks ? skip_value_blocks(c, &number, 1, err) : 0;
     if (r < 0)
@@ -293,7 +293,7 @@ int table_cursor_first(table_cursor *c, uint32_t number, err_info *err)
     return r < 0 ? r : arrive(c, step_to_whole(c, 0, err));
 }
 
-int table_cursor_last(table_cursor *c, uint32_t number, err_info *err)
+int co_fn table_cursor_last(table_cursor *c, uint32_t number, err_info *err)
 {
     int r = c->has_value_blocks ? skip_value_blocks(c, &number, -1, err) : 0;
     if (r == 0)
@@ -302,7 +302,7 @@ int table_cursor_last(table_cursor *c, uint32_t number, err_info *err)
 }
 
 /* Into the block that a search has found, or failed at. Behind the last it stands nowhere. */
-static int enter_found(table_cursor *c, int result, uint32_t number, err_info *err)
+static int co_fn enter_found(table_cursor *c, int result, uint32_t number, err_info *err)
 {
     if (result == 0 && number < table_blocks(c->table))
         return enter(c, number, err);
@@ -311,7 +311,7 @@ static int enter_found(table_cursor *c, int result, uint32_t number, err_info *e
 }
 
 /* To the first entry >= the key in the block that would have it, if there is such a block. */
-static int seek_block(table_cursor *c, bytes key, err_info *err)
+static int co_fn seek_block(table_cursor *c, bytes key, err_info *err)
 {
     uint32_t number;
     int r = table_find_block(c->table, &c->page, key, &number, err);
@@ -319,13 +319,13 @@ static int seek_block(table_cursor *c, bytes key, err_info *err)
     return r < 0 || !c->block ? r : seek_inside(c, key, err);
 }
 
-int table_cursor_seek(table_cursor *c, bytes key, err_info *err)
+int co_fn table_cursor_seek(table_cursor *c, bytes key, err_info *err)
 {
     int r = seek_block(c, key, err);
     return r < 0 || c->valid ? arrive(c, r) : table_cursor_first(c, c->number + 1, err);
 }
 
-int table_cursor_seek_before(table_cursor *c, bytes key, err_info *err)
+int co_fn table_cursor_seek_before(table_cursor *c, bytes key, err_info *err)
 {
     int r = seek_block(c, key, err);
     if (r < 0 || c->valid)
@@ -336,7 +336,7 @@ int table_cursor_seek_before(table_cursor *c, bytes key, err_info *err)
     return arrive(c, 0);
 }
 
-int table_cursor_seek_share(table_cursor *c, double share, err_info *err)
+int co_fn table_cursor_seek_share(table_cursor *c, double share, err_info *err)
 {
     uint32_t number;
     int r = table_find_share(c->table, &c->page, share, &number, err);
@@ -355,7 +355,7 @@ static uint32_t whole_before(const block *b, uint32_t offset)
     return lo;
 }
 
-int table_cursor_seek_offset(table_cursor *c, uint32_t number, uint32_t offset, err_info *err)
+int co_fn table_cursor_seek_offset(table_cursor *c, uint32_t number, uint32_t offset, err_info *err)
 {
     int r = c->has_value_blocks ? skip_value_blocks(c, &number, 1, err) : 0;
     r = enter_found(c, r, number, err);
@@ -369,12 +369,12 @@ int table_cursor_seek_offset(table_cursor *c, uint32_t number, uint32_t offset, 
     return arrive(c, r);
 }
 
-int table_cursor_next(table_cursor *c, err_info *err)
+int co_fn table_cursor_next(table_cursor *c, err_info *err)
 {
     return is_at_end(c) ? table_cursor_first(c, c->number + 1, err) : arrive(c, step(c, err));
 }
 
-int table_cursor_prev(table_cursor *c, err_info *err)
+int co_fn table_cursor_prev(table_cursor *c, err_info *err)
 {
     if (c->entry.at > 0)
         return arrive(c, step_before(c, c->entry.at, err));
@@ -386,7 +386,7 @@ int table_cursor_prev(table_cursor *c, err_info *err)
 
 /* ---- value blocks ---- */
 
-int table_cursor_count_values(table_cursor *c, uint32_t *ret, err_info *err)
+int co_fn table_cursor_count_values(table_cursor *c, uint32_t *ret, err_info *err)
 {
     if (c->valid && is_at_end(c))
         return paged_count_values(table_value_index(c->table), &c->page, c->number, ret, err);
@@ -394,7 +394,8 @@ int table_cursor_count_values(table_cursor *c, uint32_t *ret, err_info *err)
     return 0;
 }
 
-int table_cursor_read_value(table_cursor *c, const block_place *at, block **ret, err_info *err)
+int co_fn table_cursor_read_value(table_cursor *c, const block_place *at, block **ret,
+                                  err_info *err)
 {
     block *cached_block = table_cached_block(c->table, at->number);
     if (cached_block) {

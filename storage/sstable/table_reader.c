@@ -73,7 +73,7 @@ static block *block_decompress(block *stored, size_t n, bool kept)
     return b;
 }
 
-static int read_input(const table_input *in, chunk_span at, void *p, err_info *err)
+static int co_fn read_input(const table_input *in, chunk_span at, void *p, err_info *err)
 {
     return in->chunks
                ? chunk_file_read_from(in->chunks, &(byte_source){in->read, in->arg}, at, p, err)
@@ -81,7 +81,8 @@ static int read_input(const table_input *in, chunk_span at, void *p, err_info *e
 }
 
 /* Its stored bytes, its kind and a checksum lie there. kept: it is for the cache. */
-static int read_block(const table_input *in, chunk_span at, bool kept, block **ret, err_info *err)
+static int co_fn read_block(const table_input *in, chunk_span at, bool kept, block **ret,
+                            err_info *err)
 {
     size_t n = at.n - TABLE_TRAILER;
     block *b = block_new(at.n, kept);
@@ -104,7 +105,8 @@ static int read_block(const table_input *in, chunk_span at, bool kept, block **r
 }
 
 /* Reads a block's stored bytes, and verifies their checksum. */
-static int read_stored(const table_input *in, const block_place *at, uint8_t *stored, err_info *err)
+static int co_fn read_stored(const table_input *in, const block_place *at, uint8_t *stored,
+                             err_info *err)
 {
     const size_t n = at->stored_bytes - CHUNK_CHECK;
     int r = in->read(in->arg, at->offset, stored, at->stored_bytes, err);
@@ -114,8 +116,8 @@ static int read_stored(const table_input *in, const block_place *at, uint8_t *st
 }
 
 /* `stored` has room for the stored bytes, and may be the block's own. */
-static int decode_paged_block(const table_input *in, const block_place *at, uint8_t *stored,
-                              block *b, err_info *err)
+static int co_fn decode_paged_block(const table_input *in, const block_place *at, uint8_t *stored,
+                                    block *b, err_info *err)
 {
     int r = read_stored(in, at, stored, err);
     if (r < 0)
@@ -125,8 +127,8 @@ static int decode_paged_block(const table_input *in, const block_place *at, uint
     return r < 0 || block_settle(b, at->length) ? r : bad_block(at->offset, "is malformed", err);
 }
 
-static int read_paged_block(const table_input *in, const block_place *at, bool kept, block **ret,
-                            err_info *err)
+static int co_fn read_paged_block(const table_input *in, const block_place *at, bool kept,
+                                  block **ret, err_info *err)
 {
     uint8_t room[4 << 10]; /* most compressed blocks need no memory of their own */
     block *b = block_new(at->length + JOIN_PADDING, kept);
@@ -179,7 +181,7 @@ static int take_index(table_reader *t, const block *b, uint64_t offset, err_info
     return good ? 0 : bad_block(offset, "is not an index", err);
 }
 
-static int read_index(table_reader *t, err_info *err)
+static int co_fn read_index(table_reader *t, err_info *err)
 {
     const table_input *in = &t->in;
     uint8_t footer[TABLE_FOOTER];
@@ -207,7 +209,7 @@ static int read_index(table_reader *t, err_info *err)
     return r;
 }
 
-int table_reader_open(const table_input *in, table_reader **ret, err_info *err)
+int co_fn table_reader_open(const table_input *in, table_reader **ret, err_info *err)
 {
     table_reader *t = xzalloc(sizeof *t);
     t->in = *in;
@@ -258,7 +260,8 @@ static bool ends_before(const void *arg, uint32_t i)
     return bytes_cmp(rest, bytes_of(w->key.p + 8, w->key.n - 8)) < 0;
 }
 
-int table_find_block(const table_reader *t, page_hold *h, bytes key, uint32_t *ret, err_info *err)
+int co_fn table_find_block(const table_reader *t, page_hold *h, bytes key, uint32_t *ret,
+                           err_info *err)
 {
     if (t->in.paged)
         return paged_find_block(t->in.paged, h, key, ret, err);
@@ -266,8 +269,8 @@ int table_find_block(const table_reader *t, page_hold *h, bytes key, uint32_t *r
     return 0;
 }
 
-int table_find_share(const table_reader *t, page_hold *h, double share, uint32_t *ret,
-                     err_info *err)
+int co_fn table_find_share(const table_reader *t, page_hold *h, double share, uint32_t *ret,
+                           err_info *err)
 {
     if (t->in.paged)
         return paged_find_share(t->in.paged, h, share, ret, err);
@@ -301,7 +304,7 @@ const paged_index *table_value_index(const table_reader *t)
     return t->value_index;
 }
 
-uint64_t table_locate_block(const table_reader *t, uint32_t i)
+uint64_t co_fn table_locate_block(const table_reader *t, uint32_t i)
 {
     if (t->in.paged)
         return paged_locate(t->in.paged, i);
@@ -334,8 +337,8 @@ void table_uncache_blocks(const table_reader *t)
         lru_cache_remove(cache, bytes_of(id, sizeof id));
 }
 
-int table_place_block(const table_reader *t, page_hold *h, uint32_t i, block_place *ret,
-                      err_info *err)
+int co_fn table_place_block(const table_reader *t, page_hold *h, uint32_t i, block_place *ret,
+                            err_info *err)
 {
     if (t->in.paged)
         return paged_place(t->in.paged, h, i, ret, err);
@@ -344,8 +347,8 @@ int table_place_block(const table_reader *t, page_hold *h, uint32_t i, block_pla
     return 0;
 }
 
-static int fetch_block(const table_input *in, const block_place *at, bool keep, block **ret,
-                       err_info *err)
+static int co_fn fetch_block(const table_input *in, const block_place *at, bool keep, block **ret,
+                             err_info *err)
 {
     block *b;
     int r = in->paged
@@ -370,7 +373,7 @@ static int fetch_block(const table_input *in, const block_place *at, bool keep, 
     return 0;
 }
 
-int table_read_block(const table_reader *t, const block_read *q, block **ret, err_info *err)
+int co_fn table_read_block(const table_reader *t, const block_read *q, block **ret, err_info *err)
 {
     if (!q->from)
         return fetch_block(&t->in, q->at, q->keep, ret, err);
@@ -380,7 +383,7 @@ int table_read_block(const table_reader *t, const block_read *q, block **ret, er
     return fetch_block(&in, q->at, q->keep, ret, err);
 }
 
-int table_check_block(const table_reader *t, const block_place *at, err_info *err)
+int co_fn table_check_block(const table_reader *t, const block_place *at, err_info *err)
 {
     if (t->in.paged) {
         autofree uint8_t *stored = xmalloc(at->stored_bytes);

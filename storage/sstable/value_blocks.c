@@ -168,7 +168,7 @@ static int co_fn join(joining *x, err_info *err)
     return 0;
 }
 
-int joined_row_load(joined_row *j, table_cursor *c, err_info *err)
+int co_fn joined_row_load(joined_row *j, table_cursor *c, err_info *err)
 {
     uint32_t n;
     if (j->row.p)

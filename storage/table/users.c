@@ -64,7 +64,7 @@ static void do_unref(void *version)
     table_version_unref(version);
 }
 
-void table_version_release(storage *s, table_version *v)
+void co_fn table_version_release(storage *s, table_version *v)
 {
     must_be_home(s);
     env_offload(s->env, POOL_LONG, do_unref, v);
@@ -75,13 +75,13 @@ typedef struct last_version {
     table_version *version;
 } last_version;
 
-static void release_version(void *arg)
+static void co_fn release_version(void *arg)
 {
     const last_version *l = arg;
     table_version_release(l->storage, l->version);
 }
 
-static void release_last_version(void *arg)
+static void co_fn release_last_version(void *arg)
 {
     last_version l = *(last_version *)arg;
     free(arg);

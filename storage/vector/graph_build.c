@@ -46,7 +46,7 @@ static int then(graph_build *b, build_action *next, int result)
     return result < 0 ? result : 1;
 }
 
-static int start_pass(graph_build *b, err_info *err)
+static int co_fn start_pass(graph_build *b, err_info *err)
 {
     vector_scan_done(&b->scan);
     vector_scan_init_file(&b->scan, b->o.partitioner, &b->o.index, b->o.sstable);
@@ -86,7 +86,7 @@ static int write_nodes(graph_build *b, err_info *err)
     return write_page(b, &b->segment.nodes, write_keys, err);
 }
 
-static int link_node(graph_build *b, err_info *err)
+static int co_fn link_node(graph_build *b, err_info *err)
 {
     (void)err;
     uint64_t share = b->read_bytes / (b->linker.n - b->linker.inserted);
@@ -138,7 +138,7 @@ static bool is_segment_full(const graph_build *b)
            b->segment.vectors == SEGMENT_VECTORS_MAX;
 }
 
-static int load_entry(graph_build *b, err_info *err)
+static int co_fn load_entry(graph_build *b, err_info *err)
 {
     const scan *from = &b->scan.scan;
     if (!from->valid && !b->segment.vectors)
@@ -181,7 +181,7 @@ static void count_crowds(graph_build *b, const float *v)
     }
 }
 
-static int survey_entry(graph_build *b, err_info *err)
+static int co_fn survey_entry(graph_build *b, err_info *err)
 {
     if (b->scan.has_vector)
         b->longest = fmax(b->longest, node_length(b->scan.vector, b->o.index.dimension));
@@ -197,7 +197,7 @@ static int survey_entry(graph_build *b, err_info *err)
     return then(b, begin_segment, start_pass(b, err));
 }
 
-static int begin_file(graph_build *b, err_info *err)
+static int co_fn begin_file(graph_build *b, err_info *err)
 {
     int r = env_open(b->o.env, b->unnamed, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &b->file, err);
     return then(b, survey_entry, r < 0 ? r : start_pass(b, err));
@@ -227,7 +227,7 @@ graph_build *graph_build_new(const graph_build_options *o)
     return b;
 }
 
-int graph_build_step(graph_build *b, err_info *err)
+int co_fn graph_build_step(graph_build *b, err_info *err)
 {
     int r = 1;
     for (unsigned i = 0; r == 1 && i < ACTIONS_PER_STEP; i++) {

@@ -27,5 +27,5 @@ uint64_t graph_build_estimate_size(const graph_build_options *o); /* of the file
 typedef struct graph_build graph_build;
 graph_build *graph_build_new(const graph_build_options *o);
 /* Returns 1 if there is more to do, 0 if the file is complete, or an error. */
-int graph_build_step(graph_build *b, err_info *err);
+int co_fn graph_build_step(graph_build *b, err_info *err);
 graph_build *graph_build_free(graph_build *b); /* returns NULL */

@@ -140,7 +140,7 @@ void graph_file_free_pages(graph_file *g)
     }
 }
 
-int graph_file_read_key(walk *w, uint32_t id, buf *ret)
+int co_fn graph_file_read_key(walk *w, uint32_t id, buf *ret)
 {
     const graph_node *x;
     const void *found;

@@ -46,7 +46,7 @@ static void *build_new(const attached_source *from)
     return graph_build_new(&o);
 }
 
-static int build_step(void *build, uint64_t budget_bytes, err_info *err)
+static int co_fn build_step(void *build, uint64_t budget_bytes, err_info *err)
 {
     (void)budget_bytes;
     return graph_build_step(build, err);

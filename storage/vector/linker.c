@@ -129,13 +129,13 @@ static void add_anchor(linker *l, uint32_t id)
     }
 }
 
-static void walk_to(linker *l, uint32_t id, size_t width)
+static void co_fn walk_to(linker *l, uint32_t id, size_t width)
 {
     l->walk.query = node_at(l, id);
     must(walk_search(&l->walk, width) == 0); /* nothing is read */
 }
 
-static void insert(linker *l, uint32_t id)
+static void co_fn insert(linker *l, uint32_t id)
 {
     node_edges *edges = edges_at(l, id);
     l->walk.rank = node_distance;
@@ -154,7 +154,7 @@ static uint32_t grow_width(uint32_t width)
     return width + width / 3;
 }
 
-static void probe(linker *l, uint32_t id, const ranking *nearest)
+static void co_fn probe(linker *l, uint32_t id, const ranking *nearest)
 {
     uint32_t width = PROBE_WIDTH_MIN, missed = 1;
     l->walk.rank = node_rank;
@@ -169,7 +169,7 @@ static void probe(linker *l, uint32_t id, const ranking *nearest)
 }
 
 /* Before the node is inserted. */
-static void update_probes(linker *l, uint32_t id)
+static void co_fn update_probes(linker *l, uint32_t id)
 {
     uint32_t after = l->n - 1 - l->inserted;
     if (after < l->n_probes)
@@ -219,7 +219,7 @@ static bool is_layer_complete(const linker *l)
     return l->inserted == 1 || l->inserted == size;
 }
 
-bool linker_step(linker *l)
+bool co_fn linker_step(linker *l)
 {
     update_probes(l, l->order[l->inserted]);
     if (l->inserted)

@@ -33,5 +33,5 @@ typedef struct linker {
 /* The segment has at least one vector, and no other nodes. */
 void linker_init(linker *l, graph_segment *g);
 /* Inserts one node. Returns false if it was the last. */
-bool linker_step(linker *l);
+bool co_fn linker_step(linker *l);
 void linker_done(linker *l); /* a zeroed one is fine */

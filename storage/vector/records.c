@@ -94,7 +94,7 @@ static int co_fn read_checked(const records *a, uint32_t first, uint32_t n, uint
     return r;
 }
 
-int records_load(const records *a, uint32_t i, void *spare, const void **ret, err_info *err)
+int co_fn records_load(const records *a, uint32_t i, void *spare, const void **ret, err_info *err)
 {
     if (i >= a->n)
         return err_set(err, ERR_CORRUPT, "%s refers to a record that it does not have",

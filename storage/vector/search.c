@@ -314,7 +314,7 @@ static void search_done(search *x)
     arena_done(&x->arena);
 }
 
-int storage_find_nearest(storage *s, const request *rq, const vector_query *q)
+int co_fn storage_find_nearest(storage *s, const request *rq, const vector_query *q)
 {
     must_be(s, STORAGE_MAGIC);
     must(q->count > 0);

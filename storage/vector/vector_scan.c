@@ -50,13 +50,13 @@ static int decode_entry(vector_scan *v, err_info *err)
     return 0;
 }
 
-int vector_scan_seek(vector_scan *v, bytes key, err_info *err)
+int co_fn vector_scan_seek(vector_scan *v, bytes key, err_info *err)
 {
     int r = scan_seek(&v->scan, key, false, err);
     return r < 0 ? r : decode_entry(v, err);
 }
 
-int vector_scan_next(vector_scan *v, err_info *err)
+int co_fn vector_scan_next(vector_scan *v, err_info *err)
 {
     int r = scan_next(&v->scan, err);
     return r < 0 ? r : decode_entry(v, err);

@@ -15,7 +15,7 @@ void walk_done(walk *w)
     vec_done(&w->spare);
 }
 
-int walk_pace(walk *w)
+int co_fn walk_pace(walk *w)
 {
     if (!w->rq || ++w->steps % STEPS_PER_CHECKPOINT)
         return 0;
@@ -24,7 +24,7 @@ int walk_pace(walk *w)
     return request_yield(w->rq);
 }
 
-int walk_get(walk *w, uint32_t id, const graph_node **ret)
+int co_fn walk_get(walk *w, uint32_t id, const graph_node **ret)
 {
     const records *nodes = &w->segment->nodes;
     const void *x = NULL;
@@ -107,7 +107,7 @@ static int co_fn descend(walk *w)
     return r;
 }
 
-int walk_search(walk *w, size_t width)
+int co_fn walk_search(walk *w, size_t width)
 {
     const graph_segment *g = w->segment;
     size_t words = g->nodes.n / 64 + 1, upper_width = UPPER_WIDTH_MIN + width / UPPER_WIDTH_SHARE;

@@ -96,7 +96,7 @@ bool candidates_have_word_of(const candidates *iter, bytes key, const row *r, ar
 
 /* An intersected union marks nothing: its sources seek ahead, so `jumps` does not show where the
  * intersection has skipped their candidates. */
-void candidates_mark_stale(candidates *iter, index_position first, index_position last)
+void co_fn candidates_mark_stale(candidates *iter, index_position first, index_position last)
 {
     buf from = {0}, to = {0};
     if (iter->n > MARKED_MAX || (iter->n > 1 && iter->is_intersected))

@@ -80,7 +80,7 @@ static void trace_choice(const index_plan *p, request *rq, const index_estimate 
     TRACE(rq, "Scanning with %s.", index_name(&p->clauses[p->chosen]));
 }
 
-int index_plan_make(index_plan *p, const index_query *of)
+int co_fn index_plan_make(index_plan *p, const index_query *of)
 {
     *p = (index_plan){0};
     int r = list_clauses(p, of);

@@ -11,7 +11,7 @@ static size_t size_of(mpz_srcptr z)
     return mpz_size(z) * sizeof(mp_limb_t);
 }
 
-value big_new(machine *m, class_id id, mpz_t z, int64_t scale)
+value co_fn big_new(machine *m, class_id id, mpz_t z, int64_t scale)
 {
     if (scale != (int32_t)scale && mpz_sgn(z))
         machine_throw(m, C_ARITHMETIC, scale > 0 ? "Underflow" : "Overflow");
@@ -25,7 +25,7 @@ value big_new(machine *m, class_id id, mpz_t z, int64_t scale)
     return b ? (value){id, .big = b} : NIL;
 }
 
-bool big_spend(machine *m, value v)
+bool co_fn big_spend(machine *m, value v)
 {
     return machine_spend(m, STEP + 8 * size_of(v.big->unscaled));
 }
@@ -47,7 +47,7 @@ static void add_modulus(mpz_t z, size_t n, int sign)
     mpz_clear(modulus);
 }
 
-value big_of_cql(machine *m, class_id id, bytes v)
+value co_fn big_of_cql(machine *m, class_id id, bytes v)
 {
     mpz_t z;
     reader r = reader_of(v);
@@ -61,7 +61,7 @@ value big_of_cql(machine *m, class_id id, bytes v)
     return big_new(m, id, z, scale);
 }
 
-bytes big_to_cql(machine *m, value v)
+bytes co_fn big_to_cql(machine *m, value v)
 {
     mpz_t z;
     size_t n = size_of(v.big->unscaled) + 1;
@@ -83,7 +83,7 @@ bytes big_to_cql(machine *m, value v)
 /* ---- scales ---- */
 
 /* Multiplies by 10^n, and truncates. */
-static void shift(machine *m, mpz_t z, int64_t n)
+static void co_fn shift(machine *m, mpz_t z, int64_t n)
 {
     mpz_t power;
     if (n < 0 && (uint64_t)-n > mpz_sizeinbase(z, 10))
@@ -102,7 +102,7 @@ static void shift(machine *m, mpz_t z, int64_t n)
 }
 
 /* Initializes x and y to a and b at the greater of their scales, which it returns. */
-static int64_t align(machine *m, const big *a, const big *b, mpz_t x, mpz_t y)
+static int64_t co_fn align(machine *m, const big *a, const big *b, mpz_t x, mpz_t y)
 {
     int64_t scale = a->scale > b->scale ? a->scale : b->scale;
     mpz_init_set(x, a->unscaled);
@@ -123,7 +123,7 @@ static int64_t remove_factor(mpz_t z, unsigned long factor)
 
 /* ---- comparing and converting ---- */
 
-int big_compare(machine *m, value a, value b)
+int co_fn big_compare(machine *m, value a, value b)
 {
     const big *p = a.big, *q = b.big;
     int sign = mpz_sgn(p->unscaled), order = sign - mpz_sgn(q->unscaled);
@@ -141,12 +141,12 @@ int big_compare(machine *m, value a, value b)
     return (order > 0) - (order < 0);
 }
 
-bool big_equal(machine *m, value a, value b)
+bool co_fn big_equal(machine *m, value a, value b)
 {
     return a.big->scale == b.big->scale && big_compare(m, a, b) == 0;
 }
 
-uint32_t big_hash(machine *m, value v)
+uint32_t co_fn big_hash(machine *m, value v)
 {
     mpz_srcptr z = v.big->unscaled;
     uint32_t hash = 0;
@@ -158,7 +158,7 @@ uint32_t big_hash(machine *m, value v)
     return v.id == C_BIG_DECIMAL ? 31 * hash + (uint32_t)v.big->scale : hash;
 }
 
-value big_convert(machine *m, value v, class_id primitive)
+value co_fn big_convert(machine *m, value v, class_id primitive)
 {
     mpz_t z;
     int64_t exponent = -(int64_t)v.big->scale;
@@ -179,7 +179,7 @@ value big_convert(machine *m, value v, class_id primitive)
 /* ---- arithmetic ---- */
 
 /* These initialize z, and return its scale. */
-static int64_t exact_quotient(machine *m, const big *a, const big *b, mpz_t z)
+static int64_t co_fn exact_quotient(machine *m, const big *a, const big *b, mpz_t z)
 {
     mpz_t rest;
     mpz_inits(z, rest, NULL);
@@ -198,7 +198,7 @@ static int64_t exact_quotient(machine *m, const big *a, const big *b, mpz_t z)
 }
 
 /* a - q * b, where the whole quotient q has the scale closest to that of a minus that of b. */
-static int64_t decimal_remainder(machine *m, const big *a, const big *b, mpz_t z)
+static int64_t co_fn decimal_remainder(machine *m, const big *a, const big *b, mpz_t z)
 {
     mpz_t q;
     int64_t scale = align(m, a, b, z, q), spare = scale - a->scale;
@@ -210,7 +210,7 @@ static int64_t decimal_remainder(machine *m, const big *a, const big *b, mpz_t z
     return scale - zeros;
 }
 
-static int64_t operate(machine *m, const invocation *c, mpz_t z)
+static int64_t co_fn operate(machine *m, const invocation *c, mpz_t z)
 {
     const big *a = SELF.big, *b = LAST.big;
     int op = c->variant;
@@ -252,7 +252,7 @@ METHOD(run_big)
 
 /* ---- constructors ---- */
 
-static value exact_decimal(machine *m, double d)
+static value co_fn exact_decimal(machine *m, double d)
 {
     mpz_t z, fives;
     int exponent;

@@ -11,10 +11,10 @@ typedef struct big {
 } big;
 
 /* Takes and clears z. Throws if the scale does not fit. */
-value big_new(machine *m, class_id id, mpz_t z, int64_t scale);
+value co_fn big_new(machine *m, class_id id, mpz_t z, int64_t scale);
 /* Accounts for an operation on v. Returns false if the machine has stopped. */
-bool big_spend(machine *m, value v);
+bool co_fn big_spend(machine *m, value v);
 value big_too_long(machine *m);
-value big_parse(machine *m, class_id id, utf16 s);
+value co_fn big_parse(machine *m, class_id id, utf16 s);
 /* Returns the unscaled value in decimal, or NULL if the machine has stopped. */
-char *big_digits(machine *m, value v);
+char *co_fn big_digits(machine *m, value v);

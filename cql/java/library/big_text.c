@@ -3,13 +3,13 @@
 
 enum { DIGITS_MAX = 1 << 16 };
 
-char *big_digits(machine *m, value v)
+char *co_fn big_digits(machine *m, value v)
 {
     char *out = big_spend(m, v) ? machine_alloc(m, mpz_sizeinbase(v.big->unscaled, 10) + 2) : NULL;
     return out ? mpz_get_str(out, 10, v.big->unscaled) : NULL;
 }
 
-void big_print(machine *m, value v, utf16 *out)
+void co_fn big_print(machine *m, value v, utf16 *out)
 {
     const char *digits = big_digits(m, v);
     if (!digits)
@@ -55,7 +55,7 @@ static bool take_exponent(utf16 s, size_t *i, int64_t *ret)
     return *i > first && *ret == (int32_t)*ret;
 }
 
-value big_parse(machine *m, class_id id, utf16 s)
+value co_fn big_parse(machine *m, class_id id, utf16 s)
 {
     if (s.n > DIGITS_MAX)
         return big_too_long(m);

@@ -2,7 +2,7 @@
 #include "cql/java/methods.h"
 
 /* Returns whether the collection has changed. */
-static bool add(machine *m, value to, value element)
+static bool co_fn add(machine *m, value to, value element)
 {
     if (value_is_list(to))
         return sequence_add(m, to.list, element);
@@ -14,7 +14,7 @@ static bool add(machine *m, value to, value element)
     return dictionary_put(m, to.table, element) && to.table->n > before;
 }
 
-static bool add_all(machine *m, value to, value from)
+static bool co_fn add_all(machine *m, value to, value from)
 {
     bool changed = false;
     iterator it = iterator_of(m, from);
@@ -27,7 +27,7 @@ static bool add_all(machine *m, value to, value from)
     return changed;
 }
 
-static value copy(machine *m, class_id id, value from)
+static value co_fn copy(machine *m, class_id id, value from)
 {
     size_t n = value_size(from), capacity = (size_t)((float)n / 0.75f) + 1;
     bool map = class_extends(id, C_MAP);
@@ -94,7 +94,7 @@ METHOD(run_clear)
 
 /* ---- lists ---- */
 
-static bool check_index(machine *m, value of, int64_t i, bool inserting)
+static bool co_fn check_index(machine *m, value of, int64_t i, bool inserting)
 {
     if (i >= 0 && i < (int64_t)of.list->n + inserting)
         return true;
@@ -129,7 +129,7 @@ METHOD(run_element)
     return old;
 }
 
-static value remove_at(machine *m, sequence *l, int64_t i)
+static value co_fn remove_at(machine *m, sequence *l, int64_t i)
 {
     value old = l->at[i];
     size_t moved = (size_t)(--l->n - i);
@@ -161,7 +161,7 @@ METHOD(run_index_of)
 }
 
 /* Stable. Leaves all elements in place in some order if a comparison throws. */
-static void merge_sort(machine *m, value *at, size_t n, value *scratch)
+static void co_fn merge_sort(machine *m, value *at, size_t n, value *scratch)
 {
     size_t half = n / 2, left = 0, right = half;
     if (n < 2 || m->stopped)

@@ -1,7 +1,7 @@
 /* Lists, and iterating and searching in any collection. */
 #include "cql/java/library/containers.h"
 
-static bool sequence_grow(machine *m, sequence *l, size_t cap)
+static bool co_fn sequence_grow(machine *m, sequence *l, size_t cap)
 {
     value *at = machine_alloc(m, cap * sizeof *at);
     if (!at)
@@ -11,7 +11,7 @@ static bool sequence_grow(machine *m, sequence *l, size_t cap)
     return true;
 }
 
-value sequence_new(machine *m, class_id id, size_t expected)
+value co_fn sequence_new(machine *m, class_id id, size_t expected)
 {
     sequence *l = arena_new(m->arena, sequence);
     if (expected)
@@ -19,7 +19,7 @@ value sequence_new(machine *m, class_id id, size_t expected)
     return (value){id, .list = l};
 }
 
-bool sequence_add(machine *m, sequence *l, value v)
+bool co_fn sequence_add(machine *m, sequence *l, value v)
 {
     if (m->stopped || (l->n == l->cap && !sequence_grow(m, l, l->cap ? 2 * (size_t)l->cap : 2)))
         return false;
@@ -29,7 +29,7 @@ bool sequence_add(machine *m, sequence *l, value v)
 }
 
 /* To the first entry, if it is at none. */
-static void advance(machine *m, iterator *it)
+static void co_fn advance(machine *m, iterator *it)
 {
     const dictionary *t = it->of.table;
     if (t->order == LINKED) {
@@ -41,7 +41,7 @@ static void advance(machine *m, iterator *it)
         it->next = t->buckets[it->at++].first;
 }
 
-iterator iterator_of(machine *m, value of)
+iterator co_fn iterator_of(machine *m, value of)
 {
     iterator it = {of, value_is_list(of) ? of.list->changes : of.table->changes};
     if (!value_is_list(of)) {
@@ -58,7 +58,7 @@ static bool has_next(const iterator *it)
     return it->of.id == C_ARRAY_LIST ? it->at != it->of.list->n : it->at < it->of.list->n;
 }
 
-bool iterator_next(machine *m, iterator *it, value *ret)
+bool co_fn iterator_next(machine *m, iterator *it, value *ret)
 {
     value of = it->of;
     if (!machine_spend(m, 2) || !has_next(it))
@@ -79,7 +79,7 @@ bool iterator_next(machine *m, iterator *it, value *ret)
     return true;
 }
 
-int64_t collection_index(machine *m, value in, value element)
+int64_t co_fn collection_index(machine *m, value in, value element)
 {
     iterator it = iterator_of(m, in);
     value v;
@@ -89,7 +89,7 @@ int64_t collection_index(machine *m, value in, value element)
     return -1;
 }
 
-static entry *find_value(machine *m, value values, value wanted)
+static entry *co_fn find_value(machine *m, value values, value wanted)
 {
     iterator it = iterator_of(m, (value){C_ENTRIES, .table = values.table});
     for (value e; iterator_next(m, &it, &e);)
@@ -98,7 +98,7 @@ static entry *find_value(machine *m, value values, value wanted)
     return NULL;
 }
 
-entry *collection_find(machine *m, value in, value element)
+entry *co_fn collection_find(machine *m, value in, value element)
 {
     if (in.id == C_VALUES)
         return find_value(m, in, element);
@@ -108,7 +108,7 @@ entry *collection_find(machine *m, value in, value element)
     return e && value_equal(m, e->value, element.entry->value) ? e : NULL;
 }
 
-bool collection_contains(machine *m, value in, value element)
+bool co_fn collection_contains(machine *m, value in, value element)
 {
     return value_is_list(in) ? collection_index(m, in, element) >= 0
                              : collection_find(m, in, element) != NULL;

@@ -34,8 +34,8 @@ typedef struct dictionary {
 /* ---- containers.c ---- */
 
 /* expected: the capacity, as a constructor takes it. */
-value sequence_new(machine *m, class_id id, size_t expected);
-bool sequence_add(machine *m, sequence *l, value v);
+value co_fn sequence_new(machine *m, class_id id, size_t expected);
+bool co_fn sequence_add(machine *m, sequence *l, value v);
 static inline bool value_is_list(value v)
 {
     return v.id == C_ARRAY_LIST || v.id == C_LINKED_LIST || v.id == C_ARRAY;
@@ -52,25 +52,25 @@ typedef struct iterator {
     unsigned at; /* index in a list; of a table, the bucket after that of `next` */
     entry *next;
 } iterator;
-iterator iterator_of(machine *m, value of);
+iterator co_fn iterator_of(machine *m, value of);
 /* Returns false at the end, or if the machine has stopped. */
-bool iterator_next(machine *m, iterator *it, value *ret);
+bool co_fn iterator_next(machine *m, iterator *it, value *ret);
 /* Returns the element's index in a list or in a map's values, or -1 if it is absent. */
-int64_t collection_index(machine *m, value in, value element);
+int64_t co_fn collection_index(machine *m, value in, value element);
 /* Returns the entry behind an element of a set or of a map's view, or NULL if it is absent. */
-entry *collection_find(machine *m, value in, value element);
-bool collection_contains(machine *m, value in, value element);
+entry *co_fn collection_find(machine *m, value in, value element);
+bool co_fn collection_contains(machine *m, value in, value element);
 
 /* ---- dictionary.c ---- */
 
 enum { DEFAULT_CAPACITY = 16 };
 value dictionary_new(machine *m, class_id id, size_t capacity);
-entry *dictionary_find(machine *m, const dictionary *t, value key);
+entry *co_fn dictionary_find(machine *m, const dictionary *t, value key);
 /* Returns the entry of the key, which is added if it is absent. Returns NULL if the machine has
  * stopped. */
-entry *dictionary_put(machine *m, dictionary *t, value key);
+entry *co_fn dictionary_put(machine *m, dictionary *t, value key);
 void dictionary_remove(dictionary *t, entry *e);
-void dictionary_clear(machine *m, dictionary *t);
+void co_fn dictionary_clear(machine *m, dictionary *t);
 
 /* ---- red_black.c ---- */
 

@@ -97,7 +97,7 @@ static const char *name_for(const moment *t, int letter, size_t n)
     }
 }
 
-static void put_field(machine *m, const moment *t, int letter, size_t n, utf16 *out)
+static void co_fn put_field(machine *m, const moment *t, int letter, size_t n, utf16 *out)
 {
     char digits[24];
     const char *name = name_for(t, letter, n);
@@ -137,7 +137,7 @@ static bool next_part(pattern_reader *r)
     return true;
 }
 
-static void put_date(machine *m, utf16 pattern, value date, utf16 *out)
+static void co_fn put_date(machine *m, utf16 pattern, value date, utf16 *out)
 {
     moment t = moment_of(date);
     for (pattern_reader r = {pattern}; machine_spend(m, STEP) && next_part(&r);)
@@ -147,7 +147,7 @@ static void put_date(machine *m, utf16 pattern, value date, utf16 *out)
             utf16_add_char(m, out, r.character);
 }
 
-void date_format(machine *m, value date, utf16 *out)
+void co_fn date_format(machine *m, value date, utf16 *out)
 {
     static const utf16 of_date = {u"EEE MMM dd HH:mm:ss z y", 23}, of_day = {u"y-MM-dd", 7};
     put_date(m, date.id == C_DATE ? of_date : of_day, date, out);

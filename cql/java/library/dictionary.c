@@ -56,7 +56,7 @@ static void put_root_first(bucket *b)
 /* ---- searching ---- */
 
 /* 0: hashes and the keys' own order do not decide. */
-static int hashed_order(machine *m, const entry *a, const entry *b)
+static int co_fn hashed_order(machine *m, const entry *a, const entry *b)
 {
     if (a->hash != b->hash)
         return a->hash < b->hash ? -1 : 1;
@@ -65,7 +65,7 @@ static int hashed_order(machine *m, const entry *a, const entry *b)
     return comparable ? value_compare(m, a->key, b->key) : 0;
 }
 
-static entry *find_hashed(machine *m, const bucket *b, const entry *wanted)
+static entry *co_fn find_hashed(machine *m, const bucket *b, const entry *wanted)
 {
     entry *e = b->root;
     for (int order; e && (order = hashed_order(m, wanted, e));)
@@ -78,7 +78,7 @@ static entry *find_hashed(machine *m, const bucket *b, const entry *wanted)
     return NULL;
 }
 
-static entry *find_sorted(machine *m, const bucket *b, const entry *wanted)
+static entry *co_fn find_sorted(machine *m, const bucket *b, const entry *wanted)
 {
     entry *e = b->root;
     for (int order; e && (order = value_compare(m, wanted->key, e->key));)
@@ -87,7 +87,7 @@ static entry *find_sorted(machine *m, const bucket *b, const entry *wanted)
 }
 
 /* Sets the hash of `wanted`. */
-static entry *find(machine *m, const dictionary *t, entry *wanted)
+static entry *co_fn find(machine *m, const dictionary *t, entry *wanted)
 {
     if (t->order != SORTED) {
         uint32_t hash = value_hash(m, wanted->key);
@@ -102,7 +102,7 @@ static entry *find(machine *m, const dictionary *t, entry *wanted)
     return m->stopped ? NULL : e;
 }
 
-entry *dictionary_find(machine *m, const dictionary *t, value key)
+entry *co_fn dictionary_find(machine *m, const dictionary *t, value key)
 {
     return find(m, t, &(entry){key});
 }
@@ -116,7 +116,7 @@ static int class_order(class_id a, class_id b)
 }
 
 /* Returns the entry that it should follow in the chain. */
-static entry *tree_insert(machine *m, const dictionary *t, bucket *b, entry *e)
+static entry *co_fn tree_insert(machine *m, const dictionary *t, bucket *b, entry *e)
 {
     entry *parent = NULL;
     int side = 0;
@@ -131,7 +131,7 @@ static entry *tree_insert(machine *m, const dictionary *t, bucket *b, entry *e)
     return t->order == SORTED && parent && !side ? parent->previous : parent;
 }
 
-static void build_tree(machine *m, const dictionary *t, bucket *b)
+static void co_fn build_tree(machine *m, const dictionary *t, bucket *b)
 {
     for (entry *e = b->first; e; e = e->next)
         tree_insert(m, t, b, e);
@@ -139,7 +139,7 @@ static void build_tree(machine *m, const dictionary *t, bucket *b)
 }
 
 /* Distributes a bucket of the table before it doubled. */
-static void split(machine *m, dictionary *t, const bucket *old, unsigned index)
+static void co_fn split(machine *m, dictionary *t, const bucket *old, unsigned index)
 {
     unsigned half = t->n_buckets / 2, counts[2] = {0};
     entry *last[2] = {0};
@@ -160,7 +160,7 @@ static void split(machine *m, dictionary *t, const bucket *old, unsigned index)
     }
 }
 
-static void grow(machine *m, dictionary *t)
+static void co_fn grow(machine *m, dictionary *t)
 {
     bucket *old = t->buckets;
     size_t n = (size_t)t->n_buckets * (old ? 2 : 1);
@@ -173,7 +173,7 @@ static void grow(machine *m, dictionary *t)
         split(m, t, &old[i], i);
 }
 
-static void add_hashed(machine *m, dictionary *t, bucket *b, entry *e)
+static void co_fn add_hashed(machine *m, dictionary *t, bucket *b, entry *e)
 {
     unsigned length = 1;
     entry *last = NULL;
@@ -193,7 +193,7 @@ static void add_hashed(machine *m, dictionary *t, bucket *b, entry *e)
         grow(m, t);
 }
 
-entry *dictionary_put(machine *m, dictionary *t, value key)
+entry *co_fn dictionary_put(machine *m, dictionary *t, value key)
 {
     entry wanted = {key}, *e = find(m, t, &wanted);
     if (!e && !t->buckets)
@@ -236,7 +236,7 @@ void dictionary_remove(dictionary *t, entry *e)
         put_root_first(b);
 }
 
-void dictionary_clear(machine *m, dictionary *t)
+void co_fn dictionary_clear(machine *m, dictionary *t)
 {
     if (t->n && machine_spend(m, t->n_buckets / 16))
         memset(t->buckets, 0, t->n_buckets * sizeof *t->buckets);

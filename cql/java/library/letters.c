@@ -13,7 +13,7 @@ static bool is_in_word(uint32_t c)
 }
 
 /* Does a cased letter occur in the same word, in that direction from s[at]? */
-static bool has_cased_neighbor(machine *m, utf16 s, size_t at, int direction)
+static bool co_fn has_cased_neighbor(machine *m, utf16 s, size_t at, int direction)
 {
     for (size_t i = at + (size_t)direction; i < s.n && machine_spend(m, 1);
          i += (size_t)direction) {
@@ -28,7 +28,7 @@ static bool has_cased_neighbor(machine *m, utf16 s, size_t at, int direction)
     return false;
 }
 
-static void add_mapped(machine *m, utf16 *out, uint32_t c, bool upper)
+static void co_fn add_mapped(machine *m, utf16 *out, uint32_t c, bool upper)
 {
     uint32_t mapped[MAPPING_MAX] = {upper ? uc_toupper(c) : uc_tolower(c)};
     size_t n = 1;

@@ -35,12 +35,12 @@ int digit_value(uint16_t c)
     return uc_decimal_value(c);
 }
 
-value number_malformed(machine *m, utf16 s)
+value co_fn number_malformed(machine *m, utf16 s)
 {
     return machine_throw(m, C_NUMBER_FORMAT, "For input string: \"%s\"", utf16_excerpt(m, s));
 }
 
-static value parse_integer(machine *m, utf16 s, class_id id)
+static value co_fn parse_integer(machine *m, utf16 s, class_id id)
 {
     bool negative = s.n && s.p[0] == '-';
     size_t i = negative || (s.n && s.p[0] == '+');
@@ -74,7 +74,7 @@ value real_parse(const char *text, class_id id)
     return value_real(id, d);
 }
 
-static value parse_real(machine *m, const invocation *c, class_id id)
+static value co_fn parse_real(machine *m, const invocation *c, class_id id)
 {
     utf16 s = *run_trim(m, c).string;
     bytes utf8 = utf16_to_utf8(m, s);

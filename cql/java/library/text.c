@@ -41,7 +41,7 @@ METHOD(run_substring)
 /* ---- searching ---- */
 
 /* -1: it is absent. */
-static int64_t find_first(machine *m, utf16 s, size_t from, utf16 part)
+static int64_t co_fn find_first(machine *m, utf16 s, size_t from, utf16 part)
 {
     bytes all = utf16_bytes(s);
     for (size_t at = 2 * from; at <= all.n && !m->stopped; at++) {
@@ -55,7 +55,7 @@ static int64_t find_first(machine *m, utf16 s, size_t from, utf16 part)
     return -1;
 }
 
-static int64_t find_last(machine *m, utf16 s, utf16 part)
+static int64_t co_fn find_last(machine *m, utf16 s, utf16 part)
 {
     int64_t i = (int64_t)s.n - (int64_t)part.n;
     while (i >= 0 && memcmp(s.p + i, part.p, 2 * part.n) != 0)

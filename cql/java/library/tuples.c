@@ -4,13 +4,13 @@
 #include "cql/java/methods.h"
 #include "cql/java/tree.h"
 
-value tuple_field(machine *m, const tuple *t, unsigned i)
+value co_fn tuple_field(machine *m, const tuple *t, unsigned i)
 {
     return value_of_cql(m, t->type->args[i], t->fields[i]);
 }
 
 /* As in CQL, a name is case-insensitive unless it is in double quotes. */
-static bytes field_name(machine *m, utf16 given)
+static bytes co_fn field_name(machine *m, utf16 given)
 {
     char *name = (char *)utf16_excerpt(m, given);
     size_t n = strlen(name), plain = 0;
@@ -24,7 +24,7 @@ static bytes field_name(machine *m, utf16 given)
 }
 
 /* The field that the first argument gives by index or name. -1: it has thrown. */
-static int find_field(machine *m, const invocation *c)
+static int co_fn find_field(machine *m, const invocation *c)
 {
     const type *t = SELF.tuple->type;
     value which = c->args[1];
@@ -44,7 +44,7 @@ static int find_field(machine *m, const invocation *c)
 }
 
 /* The same, if the accessor and its class literals suit the field's type. */
-static int find_typed_field(machine *m, const invocation *c)
+static int co_fn find_typed_field(machine *m, const invocation *c)
 {
     int at = find_field(m, c);
     if (at < 0)

@@ -170,7 +170,7 @@ static void co_fn end_run(const run *r, const char *outcome, const char *error)
     store(r);
 }
 
-static run *run_new(admin *a)
+static run *co_fn run_new(admin *a)
 {
     run *r = xzalloc(sizeof *r);
     r->admin = a;

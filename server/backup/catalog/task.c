@@ -42,7 +42,7 @@ typedef struct offloaded {
     int result;
 } offloaded;
 
-static void run_offloaded(void *arg)
+static void co_fn run_offloaded(void *arg)
 {
     offloaded *o = arg;
     o->result = o->fn(o->task, o->arg);
@@ -56,7 +56,7 @@ int co_fn task_run_locally(backup_task *t, task_fn *fn, void *arg)
 }
 
 /* A task may last as long as the node, so each function gets the present keys. */
-static void run_with_destination(void *arg)
+static void co_fn run_with_destination(void *arg)
 {
     offloaded *o = arg;
     backup_task *t = o->task;
@@ -92,7 +92,7 @@ typedef struct lanes {
     int result;
 } lanes;
 
-static int run_items(backup_task *lane, void *arg)
+static int co_fn run_items(backup_task *lane, void *arg)
 {
     lanes *l = arg;
     int r = 0;

@@ -58,7 +58,7 @@ static int download(backup_task *t, const char *name, uint64_t size, file *to)
 }
 
 /* The object is blamed for a bad block only the second time, because this node's disk may be. */
-int sstable_object_download(backup_task *t, const char *name, uint64_t size, file *to)
+int co_fn sstable_object_download(backup_task *t, const char *name, uint64_t size, file *to)
 {
     err_info why = {0};
     for (int attempt = 0; attempt < 2; attempt++) {
@@ -88,7 +88,8 @@ static int open_temporary(backup_task *t, file **ret)
     return r;
 }
 
-int sstable_object_check(backup_task *t, const char *name, uint64_t size, bool *ret_is_shallow)
+int co_fn sstable_object_check(backup_task *t, const char *name, uint64_t size,
+                               bool *ret_is_shallow)
 {
     file *f;
     int r = ERR_NO_SPACE;

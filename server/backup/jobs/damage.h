@@ -29,10 +29,11 @@ static inline bool is_object_fault(int code)
 /* ERR_NO_SPACE unless the data directory has room for so many bytes, and for the node's writes. */
 int task_check_space(backup_task *t, uint64_t bytes);
 /* Downloads an SSTable to an empty file that can also be read, and checks all its blocks. */
-int sstable_object_download(backup_task *t, const char *name, uint64_t size, file *to);
+int co_fn sstable_object_download(backup_task *t, const char *name, uint64_t size, file *to);
 /* Like sstable_object_download, but to a temporary file. If there is no space for it, does a
  * shallow check that verifies only the checksums. */
-int sstable_object_check(backup_task *t, const char *name, uint64_t size, bool *ret_is_shallow);
+int co_fn sstable_object_check(backup_task *t, const char *name, uint64_t size,
+                               bool *ret_is_shallow);
 
 typedef struct damage_report {
     const backup_manifest *manifest;

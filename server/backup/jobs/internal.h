@@ -87,7 +87,7 @@ int co_fn job_check_writer(job *j);
 void co_fn held_files_release(node *n);
 struct sstable;
 /* Returns an SSTable's entry for a part: its size, fingerprint and key range. Blocks. */
-part_file describe_file(backup_task *t, struct sstable *file);
+part_file co_fn describe_file(backup_task *t, struct sstable *file);
 
 /* purge.c: applies backup_retention, and deletes what no backup needs. The job holds its claims.
  * deleted: the name of a backup whose manifest the job has deleted, or NULL. */

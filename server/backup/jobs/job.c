@@ -32,7 +32,7 @@ void job_audit(job *j, const char *action, const char *backup)
         audit_append_now(log, j->task.node->home, &e);
 }
 
-void job_set_name(job *j, const char *name)
+void co_fn job_set_name(job *j, const char *name)
 {
     lease *l = &j->op.lease;
     j->name = name ? arena_strdup(&j->texts, name) : NULL;
@@ -85,7 +85,7 @@ static void co_fn run_job(void *arg)
     job_unref(j);
 }
 
-job *job_start(node *n, uint64_t number, const job_order *order, job_fn *fn)
+job *co_fn job_start(node *n, uint64_t number, const job_order *order, job_fn *fn)
 {
     job *j = xzalloc(sizeof *j);
     *j = (job){.refs = 2, .number = number, .order = *order, .fn = fn, .running = true};

@@ -78,11 +78,11 @@ struct job {
 };
 
 /* Starts a job, and returns a reference to it. */
-job *job_start(node *n, uint64_t number, const job_order *order, job_fn *fn);
+job *co_fn job_start(node *n, uint64_t number, const job_order *order, job_fn *fn);
 void co_fn job_wait(job *j);
 job *job_unref(job *j); /* returns NULL */
 
-void job_set_name(job *j, const char *name);
+void co_fn job_set_name(job *j, const char *name);
 /* A line for the operator. */
 void job_list(job *j, const char *line);
 /* Like job_list, but also logs the line and makes it the status of the operation. */

@@ -192,7 +192,7 @@ typedef struct upload {
 /* Generations can repeat after a node was restored from directories. The end of a file has a
  * checksum of its statistics, which tells such files apart. If it cannot be read, the name matches
  * no object, and the upload finds the damage. */
-part_file describe_file(backup_task *t, sstable *file)
+part_file co_fn describe_file(backup_task *t, sstable *file)
 {
     uint8_t tail[TAIL_BYTES + sizeof(uint64_t)];
     uint64_t size = sstable_size(file);
@@ -214,7 +214,7 @@ static int largest_first(const void *a, const void *b)
                               : (x->generation > y->generation) - (x->generation < y->generation);
 }
 
-static void describe_files(backup_task *t, upload *u)
+static void co_fn describe_files(backup_task *t, upload *u)
 {
     backup_part *part = &u->held->part;
     for (unsigned i = 0; i < part->n_tables; i++)
@@ -271,7 +271,7 @@ static void choose_probes(upload *u)
 }
 
 /* The part is written first, so a purge keeps the objects that are found here. */
-static int choose_actions(backup_task *t, void *arg)
+static int co_fn choose_actions(backup_task *t, void *arg)
 {
     upload *u = arg;
     arena *a = &t->arena;
@@ -313,7 +313,7 @@ static int read_file(void *arg, uint64_t offset, void *p, size_t n, err_info *er
 }
 
 /* *ret_is_local: the error is of the SSTable. */
-static int put_checked(backup_task *lane, const held_file *f, bool *ret_is_local)
+static int co_fn put_checked(backup_task *lane, const held_file *f, bool *ret_is_local)
 {
     file_source s = {lane};
     int r = s.error = checked_file_open(f->file, &lane->effort->stop, &s.file, &lane->err);
@@ -326,7 +326,7 @@ static int put_checked(backup_task *lane, const held_file *f, bool *ret_is_local
 }
 
 /* A read can fail once although the file is sound, so only a second failure leaves it out. */
-static int upload_file(backup_task *lane, held_file *f)
+static int co_fn upload_file(backup_task *lane, held_file *f)
 {
     bool is_local;
     int r = put_checked(lane, f, &is_local);
@@ -346,7 +346,7 @@ static int upload_file(backup_task *lane, held_file *f)
 }
 
 /* An object that the destination refuses to return, such as an archived one, fails the backup. */
-static int store_file(backup_task *lane, void *arg, size_t i)
+static int co_fn store_file(backup_task *lane, void *arg, size_t i)
 {
     held_file *f = &((upload *)arg)->files.p[i];
     int r = f->action == FILE_PROBE

@@ -123,7 +123,7 @@ static int list_objects(backup_task *t, void *arg)
 
 /* ---- reading them ---- */
 
-static int check_object(backup_task *lane, void *arg, size_t i)
+static int co_fn check_object(backup_task *lane, void *arg, size_t i)
 {
     verifying *v = arg;
     checked_object *o = &v->objects.p[i];

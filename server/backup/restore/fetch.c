@@ -154,7 +154,7 @@ static staging staging_for(const fetched_table *x, unsigned node, key_ranges wan
 }
 
 /* 1: the piece is the whole file. */
-static int cut_piece(backup_task *t, void *arg)
+static int co_fn cut_piece(backup_task *t, void *arg)
 {
     const sharing *s = arg;
     arena a;
@@ -224,7 +224,7 @@ static int co_fn find_needs(backup_task *t, download *d)
 }
 
 /* A node that cannot read the manifest either has another key or destination. */
-static int download_file(backup_task *t, void *arg)
+static int co_fn download_file(backup_task *t, void *arg)
 {
     download *d = arg;
     backup_manifest m;
@@ -374,8 +374,8 @@ static piece own_piece(const fetching *f, const fetch_file *x, arena *a)
 
 /* Returns the path of the local SSTable that this node has uploaded as x, if a table or a snapshot
  * still has it, and all of it belongs to this node's piece. Returns NULL otherwise. */
-static const char *find_original(const fetching *f, const file_census *here, const fetch_file *x,
-                                 const staging *s)
+static const char *co_fn find_original(const fetching *f, const file_census *here,
+                                       const fetch_file *x, const staging *s)
 {
     const char *path =
         map_get(&here->by_generation, bytes_of(&x->file.generation, sizeof(uint64_t)));
@@ -391,7 +391,7 @@ static const char *find_original(const fetching *f, const file_census *here, con
 
 /* Stages a piece as a hard link to the local original. If the original is corrupt or gone, the
  * object is downloaded like any other. */
-static void link_original(backup_task *t, const char *path, piece p)
+static void co_fn link_original(backup_task *t, const char *path, piece p)
 {
     file *f;
     if (env_open(t->node->home, path, FILE_READ, &f, NULL) < 0)
@@ -408,7 +408,7 @@ static void link_original(backup_task *t, const char *path, piece p)
  * In FETCH_PREPARE it also links the originals. A size is estimated from the piece's share of the
  * file's tokens. What an earlier attempt has staged counts as free, except for its links to the
  * originals. */
-static int measure_pieces(backup_task *t, void *arg)
+static int co_fn measure_pieces(backup_task *t, void *arg)
 {
     fetching *f = arg;
     env *e = t->node->home;
@@ -433,7 +433,7 @@ static int measure_pieces(backup_task *t, void *arg)
     return 0;
 }
 
-static int reduce_pieces(backup_task *t, void *arg)
+static int co_fn reduce_pieces(backup_task *t, void *arg)
 {
     const fetching *f = arg;
     piece_numbers numbers = {0};
@@ -470,7 +470,7 @@ static void remove_if_unused(void *arg, const char *name)
     env_remove_tree(t->node->home, path, NULL);
 }
 
-static int prepare_directories(backup_task *t, void *arg)
+static int co_fn prepare_directories(backup_task *t, void *arg)
 {
     const fetching *f = arg;
     int r = 0;
@@ -480,7 +480,7 @@ static int prepare_directories(backup_task *t, void *arg)
     return r == 0 && f->order->tight_plan ? measure_pieces(t, arg) : r;
 }
 
-static int check_directories(backup_task *t, void *arg)
+static int co_fn check_directories(backup_task *t, void *arg)
 {
     const fetching *f = arg;
     int r = 0;

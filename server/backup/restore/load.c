@@ -154,7 +154,7 @@ static int co_fn await_definition(backup_task *t, const restore_target *x)
 }
 
 /* The download has checked the files, but the schema changes since then can take long. */
-static int check_staged(backup_task *t, void *arg)
+static int co_fn check_staged(backup_task *t, void *arg)
 {
     int r = pieces_check(t, arg);
     return r > 0 ? ERR_CORRUPT : r;

@@ -68,7 +68,7 @@ int pieces_set_aside(backup_task *t, const restore_target *x)
 }
 
 /* 1: it was corrupt. */
-static int check_piece(backup_task *t, const char *path)
+static int co_fn check_piece(backup_task *t, const char *path)
 {
     file *f;
     err_info why = {0};
@@ -87,7 +87,7 @@ static int check_piece(backup_task *t, const char *path)
     return r < 0 ? r : 1;
 }
 
-int pieces_check(backup_task *t, const restore_target *x)
+int co_fn pieces_check(backup_task *t, const restore_target *x)
 {
     directory_entries all;
     uint64_t number;
@@ -101,8 +101,8 @@ int pieces_check(backup_task *t, const restore_target *x)
 /* Reduces the pieces that were made from commit logs (staging_reduce). Each gets a higher number,
  * which marks it as reduced. After ERR_CORRUPT, a check deletes the corrupt pieces, so that the
  * next attempt stages them again. */
-int pieces_reduce(backup_task *t, const restore_target *target, const staging *s,
-                  piece_numbers *numbers)
+int co_fn pieces_reduce(backup_task *t, const restore_target *target, const staging *s,
+                        piece_numbers *numbers)
 {
     directory_entries all;
     piece p = {target};

@@ -31,12 +31,12 @@ const char *piece_path(backup_task *t, piece p, const char *ending);
 int pieces_set_aside(backup_task *t, const restore_target *x);
 /* Syncs the pieces that will be loaded, and checks their blocks. Deletes the corrupt ones, and
  * returns their number; t->err describes the last. */
-int pieces_check(backup_task *t, const restore_target *x);
+int co_fn pieces_check(backup_task *t, const restore_target *x);
 /* Drops from these pieces, and from the new ones made of commit logs, the rows that other pieces
  * have too (staging_reduce). */
 typedef vec(uint64_t) piece_numbers;
-int pieces_reduce(backup_task *t, const restore_target *target, const staging *s,
-                  piece_numbers *numbers);
+int co_fn pieces_reduce(backup_task *t, const restore_target *target, const staging *s,
+                        piece_numbers *numbers);
 /* Deletes all staged files if the restore has run out of space. Call it at the end of the claim: an
  * earlier deletion would fail the running transfers, whose errors would hide the cause. */
 void co_fn pieces_end_claim(node *n);

@@ -202,7 +202,7 @@ static int check_clause(thrift_context *x, const column_layout *v,
     return r == 0 ? thrift_check_expressions(v, &clause->expressions, x->rq.err) : r;
 }
 
-int thrift_call_get_indexed_slices(thrift_context *x)
+int co_fn thrift_call_get_indexed_slices(thrift_context *x)
 {
     const thrift_get_indexed_slices_args *args = x->call->args;
     thrift_get_indexed_slices_reply reply = {.has_success = true};

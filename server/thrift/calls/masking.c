@@ -10,7 +10,7 @@ static bool is_maskable(const column *c)
            c->type->kind != TYPE_COUNTER && !type_is_multicell(c->type);
 }
 
-int thrift_find_masks(thrift_context *x, thrift_target *t)
+int co_fn thrift_find_masks(thrift_context *x, thrift_target *t)
 {
     const table *of = t->layout.table;
     if (!of->n_masked || !access_is_masked(x->node->cql, &x->rq, of))
@@ -53,7 +53,7 @@ int co_fn thrift_apply_masks(thrift_context *x, const thrift_target *t, arena *a
 }
 
 /* Only a declared column of a static table is known by its name alone. */
-int thrift_check_comparison(thrift_context *x, const thrift_target *t, bytes column_name)
+int co_fn thrift_check_comparison(thrift_context *x, const thrift_target *t, bytes column_name)
 {
     const table *of = t->layout.table;
     const column *c = table_is_static_compact(of) ? table_column_of_bytes(of, column_name) : NULL;
@@ -67,8 +67,8 @@ int thrift_check_comparison(thrift_context *x, const thrift_target *t, bytes col
     return access_check(x->node->cql, &x->rq, &compares, 1);
 }
 
-int thrift_check_comparisons(thrift_context *x, const thrift_target *t,
-                             const thrift_list_index_expression *all)
+int co_fn thrift_check_comparisons(thrift_context *x, const thrift_target *t,
+                                   const thrift_list_index_expression *all)
 {
     int r = 0;
     for (size_t i = 0; i < all->n && r == 0; i++)

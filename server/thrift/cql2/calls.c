@@ -149,7 +149,7 @@ static int co_fn run(thrift_context *x, bytes text, const thrift_list_bytes *val
     return r < 0 ? r : check_and_run(&q, ret);
 }
 
-int thrift_call_execute_cql_query(thrift_context *x)
+int co_fn thrift_call_execute_cql_query(thrift_context *x)
 {
     const thrift_execute_cql_query_args *args = x->call->args;
     thrift_cql_result result = {0};
@@ -164,7 +164,7 @@ int thrift_call_execute_cql_query(thrift_context *x)
     return r;
 }
 
-int thrift_call_prepare_cql_query(thrift_context *x)
+int co_fn thrift_call_prepare_cql_query(thrift_context *x)
 {
     const thrift_prepare_cql_query_args *args = x->call->args;
     const cql2_statement *s;
@@ -183,7 +183,7 @@ int thrift_call_prepare_cql_query(thrift_context *x)
     return 0;
 }
 
-int thrift_call_execute_prepared_cql_query(thrift_context *x)
+int co_fn thrift_call_execute_prepared_cql_query(thrift_context *x)
 {
     const thrift_execute_prepared_cql_query_args *args = x->call->args;
     thrift_cql_result result = {0};

@@ -107,8 +107,8 @@ static int addition_of(const cql2_writing *b, const cql2_write *w, const column_
 
 /* ---- rows ---- */
 
-static int changes_of(const cql2_writing *b, const cql2_write *w, const column_layout *v,
-                      thrift_list_mutation *ret)
+static int co_fn changes_of(const cql2_writing *b, const cql2_write *w, const column_layout *v,
+                            thrift_list_mutation *ret)
 {
     int r = 0;
     ret->n = w->deletes ? 1 : w->set.n;
@@ -126,7 +126,7 @@ static int changes_of(const cql2_writing *b, const cql2_write *w, const column_l
     return r;
 }
 
-static int build_write(cql2_writing *b, const cql2_write *w)
+static int co_fn build_write(cql2_writing *b, const cql2_write *w)
 {
     thrift_context *x = b->q->x;
     column_layout *v = arena_new(x->rq.arena, column_layout);

@@ -49,7 +49,7 @@ int block_run_take(block_run *run, stored_block *ret, err_info *err)
 /* ---- finding ---- */
 
 /* Sets the numbers of the blocks between those of the range's first and last entry. */
-static int find_numbers(table_cursor *c, key_range k, inner_blocks *b, err_info *err)
+static int co_fn find_numbers(table_cursor *c, key_range k, inner_blocks *b, err_info *err)
 {
     int r = table_cursor_seek(c, k.from, err);
     if (r < 0 || !c->valid)
@@ -69,7 +69,7 @@ static int find_numbers(table_cursor *c, key_range k, inner_blocks *b, err_info 
 }
 
 /* If the page cannot be read, the caller's next step reports it. */
-static bool is_worth_copying(const paged_index *x, const inner_blocks *b)
+static bool co_fn is_worth_copying(const paged_index *x, const inner_blocks *b)
 {
     page_hold h = {.is_scan = true};
     block_facts first;
@@ -81,7 +81,7 @@ static bool is_worth_copying(const paged_index *x, const inner_blocks *b)
     return worth;
 }
 
-static int find_keys(table_cursor *c, inner_blocks *b, err_info *err)
+static int co_fn find_keys(table_cursor *c, inner_blocks *b, err_info *err)
 {
     int r = table_cursor_first(c, b->next, err);
     if (r < 0)
@@ -93,7 +93,7 @@ static int find_keys(table_cursor *c, inner_blocks *b, err_info *err)
     return r;
 }
 
-int inner_blocks_find(inner_blocks *b, sstable *t, key_range k, err_info *err)
+int co_fn inner_blocks_find(inner_blocks *b, sstable *t, key_range k, err_info *err)
 {
     sstable_index *x;
     b->next = b->end = 0;
@@ -136,7 +136,7 @@ typedef struct run_reader {
 } run_reader;
 
 /* Takes blocks into the run, as the page describes them. */
-static int plan_run(run_reader *q, size_t max_bytes)
+static int co_fn plan_run(run_reader *q, size_t max_bytes)
 {
     inner_blocks *b = q->blocks;
     block_facts f;
@@ -172,7 +172,7 @@ static void co_fn prefetch_after(const run_reader *q)
 
 /* The checksums are verified here too, so that the node with a corrupt file is the one to log it.
  */
-static int put_run(run_reader *q, buf *out)
+static int co_fn put_run(run_reader *q, buf *out)
 {
     block_run run = q->run;
     stored_block ignored;
@@ -191,7 +191,7 @@ static int put_run(run_reader *q, buf *out)
     return r;
 }
 
-int inner_blocks_read(inner_blocks *b, sstable *t, size_t max_bytes, buf *out, err_info *err)
+int co_fn inner_blocks_read(inner_blocks *b, sstable *t, size_t max_bytes, buf *out, err_info *err)
 {
     must(b->next < b->end);
     const sstable_content *content = &t->index->content; /* by inner_blocks_find */
@@ -206,7 +206,7 @@ int inner_blocks_read(inner_blocks *b, sstable *t, size_t max_bytes, buf *out, e
     return r == 0 ? 0 : sstable_damage_met(t, content, q.at, &q.why, err);
 }
 
-int inner_blocks_read_dictionary(sstable *t, buf *out, err_info *err)
+int co_fn inner_blocks_read_dictionary(sstable *t, buf *out, err_info *err)
 {
     sstable_index *x;
     err_info why;

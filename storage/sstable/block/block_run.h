@@ -40,9 +40,9 @@ typedef struct inner_blocks {
 } inner_blocks;
 
 /* Finds none in a file of format 1, or if they are too few to be worth their filter. */
-int inner_blocks_find(inner_blocks *b, sstable *t, key_range k, err_info *err);
+int co_fn inner_blocks_find(inner_blocks *b, sstable *t, key_range k, err_info *err);
 /* Appends the next run. It ends with its section, or with the block that reaches max_bytes. */
-int inner_blocks_read(inner_blocks *b, sstable *t, size_t max_bytes, buf *out, err_info *err);
+int co_fn inner_blocks_read(inner_blocks *b, sstable *t, size_t max_bytes, buf *out, err_info *err);
 void inner_blocks_done(inner_blocks *b);
 /* Appends the packed dictionary of a file of format 3 or 4, if it has one. */
-int inner_blocks_read_dictionary(sstable *t, buf *out, err_info *err);
+int co_fn inner_blocks_read_dictionary(sstable *t, buf *out, err_info *err);
