@@ -30,10 +30,13 @@ struct node {
     /* Identity. */
     node_info info;
     uuid host_id;
-    uuid cluster_id;                /* recorded in the node's backups; zeros if it has none yet */
-    int64_t first_start_us;         /* when the node chose its host ID, by the wall clock */
-    bool is_new_to_release;         /* this release did not run the last generation */
-    int64_t protections_changed_us; /* wall-clock time (protections.h); 0: they never changed */
+    uuid cluster_id;        /* recorded in the node's backups; zeros if it has none yet */
+    int64_t first_start_us; /* when the node chose its host ID, by the wall clock */
+    bool is_new_to_release; /* this release did not run the last generation */
+    struct {
+        int64_t at_us;     /* by the wall clock */
+        unsigned subjects; /* a bit for each protection_subject; 0: they have never changed */
+    } protections_change;  /* the last one (protections.h) */
     int32_t generation;
     int64_t state_written_us; /* the timestamp of the last attempt to write stored state */
 

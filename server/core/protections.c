@@ -5,37 +5,37 @@
 static const char STATE_KEY[] = "protections";
 
 const protection protections[] = {
-    {"authenticator", "logins"},
-    {"admin_login", "logins"},
-    {"ldap_options.server_host", "logins", .is_private = true},
-    {"jwt_options.issuer", "logins", .is_private = true},
-    {"authorizer", "permissions"},
-    {"network_authorizer", "permissions"},
-    {"cidr_authorizer", "permissions"},
-    {"cidr_authorizer.parameters.cidr_authorizer_mode", "permissions"},
-    {"dynamic_data_masking_enabled", "permissions"},
-    {"client_encryption_options.enabled", "encryption"},
-    {"client_encryption_options.optional", "encryption"},
-    {"client_encryption_options.require_client_auth", "encryption"},
-    {"client_encryption_options.require_endpoint_verification", "encryption"},
-    {"server_encryption_options.internode_encryption", "encryption"},
-    {"server_encryption_options.optional", "encryption"},
-    {"server_encryption_options.require_client_auth", "encryption"},
-    {"server_encryption_options.require_endpoint_verification", "encryption"},
-    {"admin_encryption_options.enabled", "encryption"},
-    {"admin_encryption_options.optional", "encryption"},
-    {"audit_logging_options.enabled", "audit logs"},
-    {"audit_logging_options.included_keyspaces", "audit logs", .is_private = true},
-    {"audit_logging_options.excluded_keyspaces", "audit logs", .is_private = true},
-    {"audit_logging_options.included_categories", "audit logs", .is_private = true},
-    {"audit_logging_options.excluded_categories", "audit logs", .is_private = true},
-    {"audit_logging_options.included_users", "audit logs", .is_private = true},
-    {"audit_logging_options.excluded_users", "audit logs", .is_private = true},
-    {"backup_destination", "backups"},
-    {"backup_schedule", "backups"},
-    {"backup_retention", "backups"},
-    {"backup_key_file", "backups", .is_private = true},
-    {"backup_continuous", "backups"},
+    {"authenticator", PROTECTS_LOGINS},
+    {"admin_login", PROTECTS_LOGINS},
+    {"ldap_options.server_host", PROTECTS_LOGINS, .is_private = true},
+    {"jwt_options.issuer", PROTECTS_LOGINS, .is_private = true},
+    {"authorizer", PROTECTS_PERMISSIONS},
+    {"network_authorizer", PROTECTS_PERMISSIONS},
+    {"cidr_authorizer", PROTECTS_PERMISSIONS},
+    {"cidr_authorizer.parameters.cidr_authorizer_mode", PROTECTS_PERMISSIONS},
+    {"dynamic_data_masking_enabled", PROTECTS_PERMISSIONS},
+    {"client_encryption_options.enabled", PROTECTS_ENCRYPTION},
+    {"client_encryption_options.optional", PROTECTS_ENCRYPTION},
+    {"client_encryption_options.require_client_auth", PROTECTS_ENCRYPTION},
+    {"client_encryption_options.require_endpoint_verification", PROTECTS_ENCRYPTION},
+    {"server_encryption_options.internode_encryption", PROTECTS_ENCRYPTION},
+    {"server_encryption_options.optional", PROTECTS_ENCRYPTION},
+    {"server_encryption_options.require_client_auth", PROTECTS_ENCRYPTION},
+    {"server_encryption_options.require_endpoint_verification", PROTECTS_ENCRYPTION},
+    {"admin_encryption_options.enabled", PROTECTS_ENCRYPTION},
+    {"admin_encryption_options.optional", PROTECTS_ENCRYPTION},
+    {"audit_logging_options.enabled", PROTECTS_AUDIT_LOGS},
+    {"audit_logging_options.included_keyspaces", PROTECTS_AUDIT_LOGS, .is_private = true},
+    {"audit_logging_options.excluded_keyspaces", PROTECTS_AUDIT_LOGS, .is_private = true},
+    {"audit_logging_options.included_categories", PROTECTS_AUDIT_LOGS, .is_private = true},
+    {"audit_logging_options.excluded_categories", PROTECTS_AUDIT_LOGS, .is_private = true},
+    {"audit_logging_options.included_users", PROTECTS_AUDIT_LOGS, .is_private = true},
+    {"audit_logging_options.excluded_users", PROTECTS_AUDIT_LOGS, .is_private = true},
+    {"backup_destination", PROTECTS_BACKUPS},
+    {"backup_schedule", PROTECTS_BACKUPS},
+    {"backup_retention", PROTECTS_BACKUPS},
+    {"backup_key_file", PROTECTS_BACKUPS, .is_private = true},
+    {"backup_continuous", PROTECTS_BACKUPS},
     {NULL},
 };
 
@@ -81,6 +81,17 @@ const char *protections_find(const char *text, const protection *p, arena *a)
     return arena_str(a, bytes_of(value, strcspn(value, "\n")));
 }
 
+/* Returns a bit for each subject in which two texts from protections_text differ. */
+static unsigned find_changed_subjects(const char *before, const char *now, arena *a)
+{
+    unsigned subjects = 0;
+    for (const protection *p = protections; p->key; p++) {
+        const char *old = protections_find(before, p, a), *new = protections_find(now, p, a);
+        subjects |= (unsigned)(strcmp(old ? old : "", new ? new : "") != 0) << p->subject;
+    }
+    return subjects;
+}
+
 void co_fn protections_record(node *n)
 {
     arena a;
@@ -88,15 +99,18 @@ void co_fn protections_record(node *n)
     arena_init(&a, 4096);
     state_get(n, STATE_KEY, &a, &stored, &(err_info){0});
     reader in = reader_of(stored);
-    const int64_t changed_us = stored.n ? rd_svint(&in) : 0;
-    const bytes before = stored.n ? rd_vbytes(&in) : BYTES_EMPTY;
-    const bytes now = bytes_str(protections_text(n->config, &a));
-    n->protections_changed_us = changed_us;
-    if (!bytes_eq(before, now)) {
+    n->protections_change.at_us = stored.n ? rd_svint(&in) : 0;
+    const char *before = stored.n ? arena_str(&a, rd_vbytes(&in)) : "";
+    n->protections_change.subjects = rd_left(&in) ? (unsigned)rd_vint(&in) : 0;
+    const char *now = protections_text(n->config, &a);
+    const unsigned subjects = find_changed_subjects(before, now, &a);
+    if (subjects) {
         buf record = {0};
-        n->protections_changed_us = node_is_first_start(n) ? 0 : n->info.started_us;
-        buf_svint(&record, n->protections_changed_us);
-        buf_vbytes(&record, now);
+        n->protections_change.at_us = n->info.started_us;
+        n->protections_change.subjects = node_is_first_start(n) ? 0 : subjects;
+        buf_svint(&record, n->protections_change.at_us);
+        buf_vbytes(&record, bytes_str(now));
+        buf_vint(&record, n->protections_change.subjects);
         state_put(n, STATE_KEY, buf_finish(&record, &a), &(err_info){0});
     }
     arena_done(&a);

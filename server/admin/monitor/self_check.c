@@ -254,11 +254,12 @@ static void check_identity_services(admin_request *q, buf *out)
  * they are a problem. */
 static void report_protections(admin_request *q, buf *out)
 {
-    const int64_t changed_us = q->node->protections_changed_us;
+    const int64_t changed_us = q->node->protections_change.at_us;
     const int64_t age_s = (env_now_us(q->node->home) - changed_us) / 1000000;
     symptom_encode(&(symptom){SYMPTOM_PROTECTIONS,
                               .text = protections_text(q->node->config, &q->arena),
-                              .protections = {changed_us != 0, age_s > 0 ? (uint64_t)age_s : 0}},
+                              .protections = {q->node->protections_change.subjects,
+                                              age_s > 0 ? (uint64_t)age_s : 0}},
                    out);
 }
 

@@ -124,7 +124,7 @@ typedef struct symptom {
             uint64_t stops_logins, is_directory;
         } identity_service;
         struct {
-            uint64_t have_changed, age_s; /* age_s: the time since the change */
+            uint64_t changed_subjects, age_s; /* of the node's last change (protections.h) */
         } protections;
         struct {
             uint64_t paused, per_second;

@@ -53,6 +53,12 @@ def test_a_node_that_was_set_up_without_the_protections(make_ring, tmp_path):
     told = nodetool(fresh, 'diagnose')
     assert told.returncode == 3 and 'WARNING (protection_differs): The nodes differ in their logins.' in told.stdout
 
+    fresh.stop()
+    configure(fresh, f'backup_destination: file://{tmp_path}\nbackup_retention: 30\n')
+    fresh.start()  # a change of one subject excuses no other
+    eventually(lambda: differences(first, 'notices').keys() == {'backups'})
+    assert differences(first).keys() == {'logins', 'permissions'}
+
     assert 'roles_unreplicated' in reasons(first) and 'roles_unreplicated' not in reasons(fresh)
     with ring.cluster(first, auth_provider=PlainTextAuthProvider('cassandra', 'cassandra')) as c:
         c.connect().execute("ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")

@@ -77,12 +77,12 @@ static void compare_protection(const findings *f, const protection *p, buf *evid
     }
 }
 
-/* Whether a node has recently started with other protections than it had before. */
-static bool is_rolling_change(const findings *f)
+/* Whether a node has recently started with other protections of this subject than it had before. */
+static bool is_rolling_change(const findings *f, protection_subject subject)
 {
     for (unsigned i = 0; i < f->symptoms.n; i++) {
         const symptom *s = &f->symptoms.at[i];
-        if (s->kind == SYMPTOM_PROTECTIONS && s->protections.have_changed &&
+        if (s->kind == SYMPTOM_PROTECTIONS && s->protections.changed_subjects >> subject & 1 &&
             s->protections.age_s < ROLLING_CHANGE_S)
             return true;
     }
@@ -90,17 +90,24 @@ static bool is_rolling_change(const findings *f)
 }
 
 /* Adds the reason that the nodes differ in a subject. Takes ownership of `outliers`. */
-static void report_difference(const findings *f, const char *subject, const char *evidence,
+static void report_difference(const findings *f, protection_subject subject, const char *evidence,
                               json_t *outliers)
 {
-    const char *text = arena_printf(&f->q->arena, "The nodes differ in their %s.", subject);
+    static const char *const names[] = {[PROTECTS_LOGINS] = "logins",
+                                        [PROTECTS_PERMISSIONS] = "permissions",
+                                        [PROTECTS_ENCRYPTION] = "encryption",
+                                        [PROTECTS_AUDIT_LOGS] = "audit logs",
+                                        [PROTECTS_BACKUPS] = "backups"};
+    const char *text = arena_printf(&f->q->arena, "The nodes differ in their %s.", names[subject]);
     reason_words words = {"protection_differs", LEVEL_WARNING, text, evidence,
                           "Copy these settings from a node that is set up correctly, and restart "
                           "the others. Until then, the weakest node decides what is protected."};
-    if (is_rolling_change(f)) {
+    if (is_rolling_change(f, subject)) {
         words.level = LEVEL_NOTICE;
-        words.advice = "Finish the rolling change. This becomes a warning an hour after the last "
-                       "node has started with changed settings.";
+        words.advice =
+            "Finish the rolling change, or undo it if it was a mistake. Until then, the weakest "
+            "node decides what is protected. This becomes a warning an hour after the last "
+            "node has started with changed settings.";
     }
     json_object_set_new(findings_put(f, &words), "nodes", outliers);
 }
@@ -109,10 +116,10 @@ static void report_difference(const findings *f, const char *subject, const char
 static void find_differences(const findings *f)
 {
     for (const protection *p = protections; p->key;) {
-        const char *subject = p->subject;
+        const protection_subject subject = p->subject;
         json_t *outliers = json_array();
         buf evidence = {0};
-        for (; p->key && strcmp(p->subject, subject) == 0; p++)
+        for (; p->key && p->subject == subject; p++)
             compare_protection(f, p, &evidence, outliers);
         const char *text = buf_finish_str(&evidence, &f->q->arena);
         if (*text)
