@@ -35,7 +35,7 @@ struct node {
     bool is_new_to_release; /* this release did not run the last generation */
     struct {
         int64_t at_us;     /* by the wall clock */
-        unsigned subjects; /* a bit for each protection_subject; 0: they have never changed */
+        unsigned subjects; /* a bit for each protection_subject that may be in a rolling change */
     } protections_change;  /* the last one (protections.h) */
     int32_t generation;
     int64_t state_written_us; /* the timestamp of the last attempt to write stored state */

@@ -5,11 +5,11 @@
 static const char STATE_KEY[] = "protections";
 
 const protection protections[] = {
-    {"authenticator", PROTECTS_LOGINS},
+    {"authenticator", PROTECTS_LOGINS, .is_vital = true},
     {"admin_login", PROTECTS_LOGINS},
     {"ldap_options.server_host", PROTECTS_LOGINS, .is_private = true},
     {"jwt_options.issuer", PROTECTS_LOGINS, .is_private = true},
-    {"authorizer", PROTECTS_PERMISSIONS},
+    {"authorizer", PROTECTS_PERMISSIONS, .is_vital = true},
     {"network_authorizer", PROTECTS_PERMISSIONS},
     {"cidr_authorizer", PROTECTS_PERMISSIONS},
     {"cidr_authorizer.parameters.cidr_authorizer_mode", PROTECTS_PERMISSIONS},
@@ -81,15 +81,17 @@ const char *protections_find(const char *text, const protection *p, arena *a)
     return arena_str(a, bytes_of(value, strcspn(value, "\n")));
 }
 
-/* Returns a bit for each subject in which two texts from protections_text differ. */
+/* Compares two texts from protections_text. Returns a bit for each subject whose change may be part
+ * of a rolling change. */
 static unsigned find_changed_subjects(const char *before, const char *now, arena *a)
 {
-    unsigned subjects = 0;
+    unsigned changed = 0, opened = 0;
     for (const protection *p = protections; p->key; p++) {
-        const char *old = protections_find(before, p, a), *new = protections_find(now, p, a);
-        subjects |= (unsigned)(strcmp(old ? old : "", new ? new : "") != 0) << p->subject;
+        const char *was = protections_find(before, p, a), *is = protections_find(now, p, a);
+        if (strcmp(was ? was : "", is ? is : "") != 0)
+            *(p->is_vital && !is ? &opened : &changed) |= 1u << p->subject;
     }
-    return subjects;
+    return changed & ~opened;
 }
 
 void co_fn protections_record(node *n)
@@ -103,11 +105,11 @@ void co_fn protections_record(node *n)
     const char *before = stored.n ? arena_str(&a, rd_vbytes(&in)) : "";
     n->protections_change.subjects = rd_left(&in) ? (unsigned)rd_vint(&in) : 0;
     const char *now = protections_text(n->config, &a);
-    const unsigned subjects = find_changed_subjects(before, now, &a);
-    if (subjects) {
+    if (strcmp(before, now) != 0) {
         buf record = {0};
         n->protections_change.at_us = n->info.started_us;
-        n->protections_change.subjects = node_is_first_start(n) ? 0 : subjects;
+        n->protections_change.subjects =
+            node_is_first_start(n) ? 0 : find_changed_subjects(before, now, &a);
         buf_svint(&record, n->protections_change.at_us);
         buf_vbytes(&record, bytes_str(now));
         buf_vint(&record, n->protections_change.subjects);

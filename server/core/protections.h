@@ -22,6 +22,8 @@ typedef struct protection {
     const char *key; /* in cassandra.yaml */
     protection_subject subject;
     bool is_private; /* compared only as set or unset; the value may differ or be secret */
+    bool is_vital; /* its removal opens the whole cluster, so that never counts as a rolling change
+                    */
 } protection;
 
 /* All protections, grouped by subject. A NULL key ends the array. */

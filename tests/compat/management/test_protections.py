@@ -95,6 +95,19 @@ def test_a_rolling_change_is_a_notice(make_ring, tmp_path):
     eventually(lambda: not (told := get(second, 'diagnosis'))['missing'] and not told['notices'] and not told['reasons'])
 
 
+@pytest.mark.rings
+def test_a_removed_authenticator_is_a_warning_at_once(make_ring):
+    ring = make_ring(2)
+    first, second = ring.nodes
+    for node in ring.nodes:
+        configure(node, PASSWORDS)
+    ring.start()
+    second.stop()
+    change_config(second, PASSWORDS, '')
+    second.start()
+    eventually(lambda: differences(first).keys() == {'logins'})
+
+
 def test_a_disk_without_inodes_is_reported():
     node = CrampedNode(require_program())
     with contextlib.ExitStack() as stack:
