@@ -113,9 +113,9 @@ void attached_file_unref(attached_file *f); /* NULL is fine */
 void attached_report_damage(storage *s, attached_file *f, const err_info *why);
 /* Reports that a query is scanning an SSTable of the table, so builds must not wait. */
 void attached_report_missing(storage *s, storage_table *t);
-/* While the background task builds index files, the scans of SSTables that lack these files share
- * half of one processor. They would otherwise starve the build, which has a low priority. A scan
- * reports its time with attached_count_scan_time, and waits while attached_scans_must_rest. */
+/* Records that a query has spent `ns` scanning an SSTable that lacks its index file. While the
+ * background task builds index files, such scans share half of one processor: each waits while
+ * attached_scans_must_rest. They would otherwise starve the build, which has a low priority. */
 void attached_count_scan_time(storage *s, env *e, int64_t ns);
 bool attached_scans_must_rest(storage *s, env *e);
 /* Counts a query whose scan must wait for a build, until attached_end_scan. Returns false if too

@@ -63,9 +63,11 @@ slot *slots_find(const slots *all, const attached_kind *kind, uint64_t number);
 slot *slots_get(storage *s, sstable *of, const attached_kind *kind, uint64_t number);
 /* Takes the reference to f, which may be NULL. */
 void slots_set_file(storage *s, const sstable *of, slot *x, attached_file *f);
-/* Deletes the slot now, and its file in the background. */
+/* Removes and frees a slot, the SSTable's record of one index file. Deletes that file in the
+ * background. */
 void slots_remove(storage *s, const sstable *of, slot *x);
-/* Waits until the files of removed slots are deleted, so that their names can be used again. */
+/* Waits until the index files that slots_remove deletes in the background are gone, so that their
+ * names can be used again. */
 void co_fn slots_await_removals(storage *s);
 
 static inline bool slot_has_file_for(const slot *x, const storage_index *index)

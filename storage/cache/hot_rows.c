@@ -68,8 +68,8 @@ static _Atomic uint32_t *writes_of(const storage_table *t, uint64_t partition)
 
 /* ---- reading ---- */
 
-/* Gives the table its counters, and makes its writers update the cache. Several workers may do so
- * at the same time. */
+/* Makes the table's writers update the hot row cache from now on, and allocates the counters of
+ * partition writes that invalidate cached rows. Several workers may do so at the same time. */
 static void tell_writers(storage_table *t)
 {
     _Atomic uint32_t *none = NULL, *counters = xzalloc(PARTITION_COUNTERS * sizeof *counters);

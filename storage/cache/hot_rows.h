@@ -20,8 +20,8 @@
 #include "model/read/read.h"
 #include "storage/table/table.h"
 
-/* Creates the cache, which may grow with the lender's memory. If the lender has no function, the
- * capacity is fixed. Returns NULL if the capacity is too small. */
+/* Creates the hot row cache, which may grow by borrowing memory from `lender`. If the lender has no
+ * function, the capacity is fixed. Returns NULL if the capacity is too small. */
 struct hot_rows *hot_rows_new(uint64_t capacity, unsigned workers, const fifo_lender *lender);
 struct hot_rows *hot_rows_free(struct hot_rows *c); /* returns NULL */
 /* Whether the cache has borrowed memory from the block cache. */

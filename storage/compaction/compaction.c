@@ -118,7 +118,8 @@ static uint64_t co_fn bytes_to_keep(const compaction_plan *p, sstable *x)
     return MIN(sum, sstable_size(x));
 }
 
-/* Sets how the outputs are encoded, and returns by how much they may exceed the inputs. */
+/* Chooses how strongly the compaction's outputs are compressed. Returns the bytes by which they may
+ * exceed the inputs. */
 static uint64_t choose_density(compaction *c)
 {
     storage *s = c->work.storage;

@@ -132,8 +132,8 @@ void file_work_interrupt_merges(storage *s, const storage_table *t)
     }
 }
 
-/* Pays for a step with the credit that writes have earned. Returns the remaining bytes, which count
- * against the elastic limit. */
+/* Deducts `bytes` of compaction work from a credit that grows with the writes to memtables. Returns
+ * the bytes that the credit does not cover, which count against the elastic throughput limit. */
 static uint64_t spend_earned_bytes(storage *s, uint64_t bytes)
 {
     struct compactor *c = s->compactor;

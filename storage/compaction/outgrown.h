@@ -9,9 +9,11 @@
 #pragma once
 #include "storage/compaction/compaction.h"
 
-/* Records the table's newest file, as long as the data has not outgrown the memory. Call it when
- * the table's files have changed. */
+/* Records the generation of the table's newest SSTable, unless the node's data has outgrown its
+ * memory. Only SSTables up to that generation are recompressed later. Call it when the table's
+ * files have changed. */
 void outgrown_follow(storage *s, storage_table *t);
-/* Plans the rewrite of one file, or returns false if none needs it. Call it when the table has no
- * other compaction to do. The plan holds a reference to its input, and lives in the arena. */
+/* Plans to recompress one SSTable that was written before the node's data outgrew its memory.
+ * Returns false if none needs it. Call it when the table has no other compaction to do. The plan
+ * holds a reference to its input, and lives in the arena. */
 bool outgrown_choose(storage *s, storage_table *t, arena *a, compaction_plan *ret);

@@ -59,7 +59,9 @@ void overwrites_follow(storage_table *t)
     }
 }
 
-/* A nearly full disk is left to reclaim.h. A merge in parts needs space for its largest file. */
+/* Whether the table has grown enough to be sampled for overwritten data, and the disk has space for
+ * its merge. A merge in parts needs space for its largest file. A nearly full disk is left to
+ * reclaim.h. */
 bool overwrites_are_due(storage *s, storage_table *t, const compaction_params *p)
 {
     const table_version *v = t->version;
@@ -191,7 +193,8 @@ static bool co_fn sample_files(storage *s, storage_table *t, const sstable_list 
     return !work.stop && !work.is_interrupted && compactor_allows(s, t);
 }
 
-/* A merge that fails is tried again when the table has grown by another 15 %. */
+/* Merges all idle files of the table, if a sample shows that this would halve their size. A merge
+ * that fails is tried again when the table has grown by another 15 %. */
 int co_fn overwrites_merge(storage *s, storage_table *t)
 {
     sstable_list files = find_idle_files(t);

@@ -22,8 +22,9 @@
 void overwrites_follow(storage_table *t);
 /* Whether the table has grown enough for overwrites_merge. `p` has its compaction parameters. */
 bool overwrites_are_due(storage *s, storage_table *t, const compaction_params *p);
-/* Whether the table is known to be overwritten, and is above the size at which its merge begins.
- * Its compactions then hurry, because busy writers would otherwise leave them too little time. */
+/* Whether the last sample found the table's data mostly overwritten, and the table is above the
+ * size at which all its files are merged. Its compactions then hurry, because busy writers would
+ * otherwise leave them too little time. */
 bool overwrites_pile_up(const storage_table *t);
 /* Samples the table, and merges all its files if that would halve its size. The caller holds a
  * compactor, and has not suspended since overwrites_are_due. Fails like merge_run. */

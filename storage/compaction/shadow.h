@@ -22,7 +22,8 @@ typedef struct shadow {
     arena sources, partition_room, room; /* room: of one row */
 } shadow;
 
-/* The caller may set `cells` afterwards. */
+/* Prepares to look up what the n SSTables `others` have deleted or overwritten in a file that is
+ * being rewritten. The caller may set h->cells afterwards. */
 void shadow_init(shadow *h, partitioner p, scan_pattern pattern, sstable *const *others,
                  unsigned n);
 void shadow_done(shadow *h);

@@ -177,7 +177,8 @@ unsigned strategy_major(const compaction_params *p, const strategy_file *files, 
     return n_sets;
 }
 
-/* A stored schema always has a min_threshold, so only its value shows that the table has set it. */
+/* Returns the size of the idle files, or 0 if the thresholds forbid merging them all at once. A
+ * stored schema always has a min_threshold, so only its value shows that the table has set it. */
 uint64_t strategy_mergeable_bytes(const compaction_params *p, const strategy_file *files,
                                   unsigned n)
 {

@@ -20,7 +20,8 @@ int co_fn files_open_derived(storage *s, const char *path, sstable **ret, err_in
  * more bytes would exceed that. */
 bool files_borrow_memory(struct files *f, size_t n);
 void files_return_memory(struct files *f, size_t n);
-/* Lends memory of the block cache to the hot rows; a fifo_lender's function. Any thread. */
+/* Lends `change` bytes of the block cache's memory to the hot row cache, or takes them back if
+ * negative. Returns the limit on all lending. It is a fifo_lender's function. Any thread. */
 uint64_t files_lend_to_rows(void *files, int64_t change);
 bool files_is_lending_most(const struct files *f); /* whether over 3/4 of that limit is lent */
 /* Returns the memory used by cached blocks, index pages and bloom filters, plus the memory that is

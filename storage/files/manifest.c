@@ -327,7 +327,8 @@ bool manifest_finds_sstables(env *e, const char *data_dir)
     return search_directory(e, data_dir).found;
 }
 
-/* Begins a manifest, unless the directory has lost its own or belongs to Cassandra. */
+/* Initializes a new manifest with the node's cluster name and partitioner. Fails if the data
+ * directory has tables whose manifest is lost, or has SSTables of Cassandra. */
 static int begin_fresh(manifest *m, const manifest_identity *own, err_info *err)
 {
     const search s = search_directory(m->env, m->dir);

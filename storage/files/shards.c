@@ -53,8 +53,9 @@ unsigned shards_count_unified(const shard_params *p, uint64_t run_bytes)
     return (unsigned)fmin(base * exp2(doublings), COUNT_MAX);
 }
 
-/* Returns the least limit on a shard's size while the disk has ample space. Each dense shard has a
- * dictionary, so a node with little memory needs fewer and larger shards. */
+/* Returns the lowest size limit for a shard (one SSTable of a sorted run) while the disk has ample
+ * space. Each densely compressed shard has a dictionary, so a node with little memory needs fewer
+ * and larger shards. */
 static uint64_t roomy_min_bytes(const storage *s, run_estimate run)
 {
     const uint64_t count = files_max_dictionaries(s) / DICTIONARIES_PER_SHARD + 1;
@@ -62,8 +63,9 @@ static uint64_t roomy_min_bytes(const storage *s, run_estimate run)
     return s->o.memory_bytes ? MAX(MIN(run.disk.data / count, MAX_BYTES), least) : least;
 }
 
-/* Only the large runs of the default strategy are divided ahead of need. Time windows stay whole
- * while there is space, and so do tables with indexes, whose queries visit each
+/* Chooses how the output of a flush or merge (a run) is divided into SSTables: their number and
+ * their size limit. Only the large runs of the default strategy are divided ahead of need. Time
+ * windows stay whole while there is space, and so do tables with indexes, whose queries visit each
  * file. Leveled compaction bounds its files by itself, unless the disk is small. */
 shard_rule shards_choose_rule(const storage *s, const storage_table *t, run_estimate run)
 {

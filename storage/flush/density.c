@@ -145,8 +145,9 @@ static uint64_t bound_growth(const storage *s, const density_job *job, const com
     return sum;
 }
 
-/* Returns the share of the disk that remains as slack while both the inputs and the grown outputs
- * exist. Other programs' files count too, unless the node's data is too small to matter. */
+/* Returns the share of the disk that stays available (the slack) while both the inputs and the
+ * grown outputs exist. Other programs' files count too, unless the node's data is too small to
+ * matter. */
 static double slack_after(const storage *s, const density_job *job, uint64_t growth)
 {
     const uint64_t beside =

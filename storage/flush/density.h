@@ -36,17 +36,18 @@ typedef struct density_choice {
     uint64_t growth_bytes;
 } density_choice;
 
-/* Chooses the density of a job's outputs. *o has the table's options. On a tight disk, its
- * compressor and format are replaced by those of the inputs, if these are denser. */
+/* Chooses how strongly the SSTables that a job writes are compressed, and estimates by how much
+ * they may exceed its inputs. *o has the table's options. On a tight disk, its compressor and
+ * format are replaced by those of the inputs, if these are denser. */
 density_choice density_choose(storage *s, const storage_table *t, const density_job *job,
                               storage_table_options *o);
-/* Whether the run that the outputs belong to is a large part of its table, or of its time window.
- * A level is one run. */
+/* Whether the sorted run that the job's outputs belong to is a large part of its table, or of its
+ * time window. A level is one run. */
 bool density_is_large(const storage *s, const storage_table *t, const density_job *job);
 /* Returns the least size of a large run, before compression. */
 uint64_t density_least_run_bytes(const storage *s);
 /* Returns the size of all the node's SSTables, before compression. */
 uint64_t density_node_bytes(storage *s);
-/* Returns the density with which a copy of the file, or of its parts, is no larger than the
- * file. */
+/* Returns the compression effort (density) with which a copy of the file, or of its parts, is no
+ * larger than the file. */
 block_density density_of(const sstable *input);

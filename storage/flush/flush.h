@@ -36,7 +36,7 @@ typedef struct flush_observer {
     void (*written)(void *arg); /* called once all earlier writes are in SSTables; not on failure */
     void *arg;
 } flush_observer;
-/* Like flush_table, but reports its progress to the observer. */
+/* Writes the table's memtables to SSTables, and reports the progress to the observer. */
 int co_fn flush_observed(storage *s, storage_table *t, const flush_observer *o, err_info *err);
 /* Requests a background flush of the table, and does not wait. Any worker may call it; `e` is that
  * worker's env. */

@@ -68,7 +68,8 @@ struct table_flushing {
 enum { FLUSHING_MAGIC = 0x464c5553 };
 
 /* ---- flush.c ---- */
-/* Like flush_table, but yields to requests while memory is not short. */
+/* Writes the table's memtables to SSTables. Unlike flush_table, it yields to requests while memory
+ * is not short. */
 int co_fn flush_in_background(storage *s, storage_table *t, err_info *err);
 
 /* ---- pressure.c ---- */

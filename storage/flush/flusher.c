@@ -80,17 +80,19 @@ static storage_table *overdue(storage *s)
     return t;
 }
 
-/* Whether the base budget applies to the table: its memtable is old, or a large one would slow its
- * reads. A vector search reads all rows of a memtable, and so does an index query after a replay.
- * Only flushes and compactions remove dead rows. */
+/* Whether the table's memtable must stay within memtable_base_bytes, the budget without the extra
+ * for bursts. It must if it is old, or if a large one would slow the table's reads. A vector search
+ * reads all rows of a memtable, and so does an index query after a replay. Only flushes and
+ * compactions remove dead rows. */
 static bool counts_toward_base(const storage *s, const storage_table *t)
 {
     return t->has_graphs || t->indexers.n || t->has_dead_rows ||
            t->priority == PRIORITY_TRANSIENT || t->flushing->since + OLD_US <= env_mono_us(s->env);
 }
 
-/* Returns the table with the largest memtable under the base budget, if those memtables together
- * exceed that budget's flush threshold. Otherwise returns NULL. */
+/* Returns the table to flush when the memtables that must stay within memtable_base_bytes together
+ * exceed that budget's flush threshold: the one with the largest memtable. Otherwise returns
+ * NULL. */
 static storage_table *beyond_base(storage *s)
 {
     if (!pressure_exceeds_base(s, pressure_used_bytes(s)))
@@ -135,7 +137,8 @@ static storage_table *next_to_flush(storage *s, bool *ret_for_memory)
     return t ? t : beyond_base(s);
 }
 
-/* A flush that was requested hurries, because reads are slow until it ends. */
+/* Flushes a table. After a failure it logs the error, and schedules a retry with a growing pause. A
+ * flush that was requested hurries, because reads are slow until it ends. */
 static void co_fn flush_one(storage *s, storage_table *t, bool for_memory)
 {
     flusher *f = &s->flushing->flusher;
@@ -167,7 +170,7 @@ static int64_t due_at(const storage_table *t)
 }
 
 /* Returns when the flushers must next wake by themselves. Writes wake them only for the whole
- * budget, so they poll for beyond_base(). */
+ * budget, so they poll for the lower limit, memtable_base_bytes (beyond_base). */
 static int64_t next_by_clock(storage *s)
 {
     const bool has_base = pressure_exceeds_base(s, s->o.memtable_bytes);

@@ -29,23 +29,24 @@
 /* ---- how full it is: pressure.c ---- */
 memtable_budget *pressure_budget(struct flushing *f); /* of all memtables */
 bool pressure_is_full(const storage *s);
-/* Returns how far the writes are ahead of the flushes: 0 at flush_at, 1 at full_at, and 2 when only
- * the end of a flush can make room. */
+/* Returns how far the writes are ahead of the flushes, from 0 to 2. It is 0 where flushing begins
+ * (flush_at), 1 where the memtables count as full (full_at), and 2 when only the end of a flush can
+ * make room. */
 double pressure_pace(const storage *s);
 /* Whether flushes must hurry (env_give_way), because writes are ahead of them or a caller waits for
  * one. */
 bool pressure_flush_must_hurry(const storage *s);
-/* Whether `bytes` of memtables exceed the flush threshold of the base budget. Always false unless
- * the base is below the whole budget. */
+/* Whether `bytes` of memtables exceed the flush threshold of memtable_base_bytes, the budget
+ * without the extra for bursts. Always false unless that is below the whole budget. */
 bool pressure_exceeds_base(const storage *s, uint64_t bytes);
 uint64_t pressure_used_bytes(const storage *s);
 /* The part of the used bytes that is not yet written to a file. */
 uint64_t pressure_unwritten_bytes(const storage *s);
 
 /* ---- the writers: gate.c ---- */
-/* Admits a write. When memory is short, delays or rejects it. A positive result comes from
- * space_admit. The limits on waiting count from *since_us, which is 0 before the write's first
- * admission and is set when the write is delayed. */
+/* Admits a write. When memory is short, delays or rejects it. Pass a positive result, which comes
+ * from space_admit, to space_release after the write. The limits on waiting count from *since_us,
+ * which is 0 before the write's first admission and is set when the write is delayed. */
 int co_fn gate_admit(storage *s, const request *rq, const mutation *const *ms, size_t n,
                      int64_t *since_us);
 void co_fn gate_pause(storage *s, request *rq); /* see storage_pause */

@@ -67,7 +67,8 @@ typedef struct record {
 int record_next(const record *r, size_t *at, uuid *ret_table, bytes *ret_mutation, err_info *e);
 /* False: it is no time mark. */
 bool record_time_mark(const record *r, int64_t *ret_ms);
-/* Reads the time of a sync mark. Returns false if the record is not a sync mark. */
+/* Reads the time from a sync mark: all that the node had logged before that time was durable.
+ * Returns false if the record is not a sync mark. */
 bool record_sync_mark(const record *r, int64_t *ret_durable_ms);
 
 typedef struct segment_reader {

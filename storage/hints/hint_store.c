@@ -303,7 +303,8 @@ void co_fn hint_store_forget(hint_store *s, const uuid *host)
     co_unlock(s->env, &s->busy);
 }
 
-/* The files are deleted even if the gap cannot be saved, because saving it may need their space. */
+/* Deletes a node's hint files unless they are pinned, and records the missed writes as a gap. The
+ * files are deleted even if the gap cannot be saved, because saving it may need their space. */
 bool co_fn hint_store_discard(hint_store *s, const uuid *host)
 {
     reading x = {.s = s, .t = target_of(s, host)};

@@ -8,7 +8,8 @@ enum { FILE_BYTES_MAX = 16 << 20 };
 
 /* ---- in memory ---- */
 
-/* Releases the lock, and asks for a flush if a stored note has changed. */
+/* Unlocks the hint store. If the caller has changed state that is kept on disk (has_changed), asks
+ * for a flush to save it. */
 static void unlock_notes(hint_store *s, bool has_changed)
 {
     const bool is_first = has_changed && !s->has_unsaved_notes;

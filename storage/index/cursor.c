@@ -104,7 +104,8 @@ static bytes second_key(const index_cursor *c)
     return least;
 }
 
-/* Leaves out the first candidate, which this intersection has rejected. Returns the steps taken. */
+/* Skips the cursor's next candidate row, which the further search condition `by` has rejected, and
+ * following ones that it would reject too. Returns the work done, in steps. */
 static int co_fn leave_out(index_cursor *c, intersection *by)
 {
     source *top = c->heap;
@@ -117,8 +118,8 @@ static int co_fn leave_out(index_cursor *c, intersection *by)
     return r < 0 ? r : r + TEST_STEPS;
 }
 
-/* Returns 0 if the first candidate passes all intersections. Otherwise skips it, and returns the
- * steps taken. */
+/* Tests the cursor's next candidate row against the further search conditions (intersections).
+ * Returns 0 if it passes all. Otherwise skips it, and returns the work done, in steps. */
 static int co_fn test_candidate(index_cursor *c)
 {
     for (size_t i = 0; i < c->intersections.n; i++) {
@@ -163,9 +164,10 @@ uint64_t index_cursor_omissions(const index_cursor *c)
     return c->omissions;
 }
 
-/* Nothing is marked with best_effort, because a row may have seemed absent only since its SSTable
- * was unreadable. Nor is it for a query with a time in the future, whose run would be useless to
- * other queries. */
+/* Marks the search's postings from the key `first` to the key `last` as stale, so that later
+ * cursors skip them. Nothing is marked with best_effort, because a row may have seemed absent only
+ * since its SSTable was unreadable. Nor is it for a query with a time in the future, whose run
+ * would be useless to other queries. */
 void co_fn index_cursor_mark_stale(index_cursor *c, bytes first, bytes last)
 {
     lookup *x = &c->x;

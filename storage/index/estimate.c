@@ -39,8 +39,8 @@ static uint64_t rows_of(const comparison *c, const lookup *x, uint64_t entries)
     return x->q.terms.is_static ? entries * c->partition_rows : entries;
 }
 
-/* Guesses the cost of rows whose matches are unknown. A pattern is discounted, so that it wins
- * against a range that covers most rows. */
+/* Guesses how many of `rows` are candidates, when their matches cannot be counted. A pattern is
+ * discounted, so that it wins against a range that covers most rows. */
 static uint64_t guess_candidates(const lookup *x, uint64_t rows)
 {
     return x->q.terms.accepts ? howmany(rows, PATTERN_ONE_IN) : rows;
@@ -56,8 +56,9 @@ static bool is_past(const lookup *x, const btree_entry *e, bytes end)
            (x->q.terms.match == TERM_EQUAL && end.p && bytes_cmp(key_of_entry(e), end) >= 0);
 }
 
-/* Counts the next batch of the stripe, and leaves `last` NULL at its end. Returns false if the
- * stripe is not indexed. */
+/* Adds the next batch of matching index entries in one stripe (a part of the memtable) to k's
+ * estimate. Sets k->last to NULL at the stripe's end. Returns false if the stripe is not
+ * indexed. */
 static bool count_batch(const comparison *c, counter *k, memtable *m)
 {
     lookup *x = &k->x;
@@ -98,8 +99,9 @@ static bool count_in_memtable(const comparison *c, counter *k, memtable *m)
 
 /* ---- SSTables ---- */
 
-/* Finds the places (sstable_iter_place) of the lookup's start and of the key `end`. A file source
- * narrows its places at each seek instead, but opening one would cost more than an estimate may. */
+/* Finds the positions in the SSTable (places, see sstable_iter_place) of the lookup's start key and
+ * of the key `end`. A file source narrows its places at each seek instead, but opening one would
+ * cost more than an estimate may. */
 static int co_fn find_places(lookup *x, sstable *of, bytes end, place_range *ret)
 {
     const sstable_stats *st = sstable_get_stats(of);
@@ -203,8 +205,8 @@ static uint64_t average_partition_rows(const table_version *v)
     return MAX(entries / MAX(partitions, 1), 1);
 }
 
-/* Advances the counter with the lowest count until that counter has finished. Returns its
- * position. */
+/* Returns the index of the lookup with the fewest candidates. It always continues the count that is
+ * lowest so far, until that count is complete. */
 static int co_fn run_turns(const comparison *c, counter *all, unsigned n)
 {
     for (;;) {

@@ -371,8 +371,9 @@ int co_fn file_source_test(file_source *s, bytes key, const file_source *found_b
     return r == 0 && s->next == NO_POSTING ? SOURCE_ENDED : r;
 }
 
-/* The two sources leapfrog: each seeks to the other's next posting. `tested` never advances beyond
- * `limit`, because it must still answer for the rows from there on. */
+/* Advances s past the postings that `tested` lacks, and returns the steps taken. The two sources
+ * leapfrog: each seeks to the other's next posting. `tested` never advances beyond `limit`, because
+ * it must still answer for the rows from there on. */
 int co_fn file_source_skip(file_source *s, file_source *tested, bytes until, int most_steps)
 {
     uint64_t limit = NO_POSTING;
@@ -390,7 +391,8 @@ int co_fn file_source_skip(file_source *s, file_source *tested, bytes until, int
 
 /* ---- stale postings ---- */
 
-/* Finds the place of the first entry at or after a key, or NO_POSTING if there is none. */
+/* Finds the position in the SSTable (sstable_iter_place) of the first entry at or after a key, or
+ * NO_POSTING if there is none. */
 static int co_fn find_exact_place(sstable_iter *rows, bytes key, uint64_t *ret)
 {
     int r = sstable_iter_seek(rows, key, false, &(err_info){0});

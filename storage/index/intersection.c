@@ -155,8 +155,9 @@ int co_fn intersection_test(intersection *filter, bytes key, const file_source *
 
 /* ---- a series of rows ---- */
 
-/* Places can be compared only within one SSTable. So skipping ends where another source may have a
- * candidate of either search. */
+/* Advances `found_by` past the candidates that cannot match the filter's search, and returns the
+ * steps taken. Row positions can be compared only within one SSTable. So skipping ends where
+ * another source may have a candidate of either search. */
 int co_fn intersection_skip(intersection *filter, file_source *found_by, bytes until,
                             int most_steps)
 {

@@ -23,8 +23,9 @@ void lookup_done(lookup *state)
     buf_done(&state->probed);
 }
 
-/* A terms file omits the values that had expired when its SSTable was created. They are live again
- * for a query with an earlier time, as after the clock was set back. */
+/* Returns a reference to the SSTable's index (terms) file, or NULL if it is missing or cannot serve
+ * this query. A terms file omits the values that had expired when its SSTable was created. They are
+ * live again for a query with an earlier time, as after the clock was set back. */
 attached_file *lookup_find_file(const lookup *state, const sstable *of)
 {
     const sstable_stats *st = sstable_get_stats(of);

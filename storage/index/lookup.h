@@ -72,7 +72,8 @@ void memtable_source_free(memtable_source *s); /* NULL is fine */
 
 /* ---- file_source.c ---- */
 typedef struct file_source file_source;
-/* Returns NULL if the statistics or the filters show that the SSTable has no candidate. */
+/* Creates an iterator over the lookup's candidate rows in one SSTable. Returns NULL if the
+ * statistics or the filters show that the SSTable has no candidate. */
 file_source *co_fn file_source_new(lookup *x, sstable *of);
 /* A scan returns SOURCE_PAUSED now and then, with a lower bound of its candidate, because the other
  * sources may fill the page before it. The next seek continues from there at the earliest. */

@@ -85,8 +85,8 @@ static bool is_at_last_chunk(const postings *p)
     return is_last;
 }
 
-/* Takes the chunk at the iterator, which must belong to the list of this name. The list points into
- * the iterator's block until keep_chunk. */
+/* Makes `l` read the chunk of postings at the iterator, which must belong to the posting list
+ * `name`. The list points into the iterator's block until keep_chunk. */
 static int co_fn take_chunk(postings *p, posting_list *l, bytes name)
 {
     bool is_last;
@@ -221,7 +221,8 @@ static int co_fn next_list(covering *c, const term_span *span, bytes *ret_term)
     return r < 0 ? r : 1;
 }
 
-/* Queues a part of the group at the iterator, to be covered by the lists of a lower level. */
+/* Queues a range of terms, a part of the group of terms at the iterator. Its postings are taken
+ * later from a lower level, which has the lists of smaller groups or single terms. */
 static void leave_to_lower_level(covering *c, term_span part)
 {
     postings *p = c->p;
@@ -283,8 +284,8 @@ static int co_fn cover_span(covering *c, term_span span)
     return r;
 }
 
-/* Adds the one list that contains the span, if doubtful postings are allowed. Otherwise adds the
- * span's own lists. */
+/* Adds the posting lists for a range of terms to the merge. If doubtful postings (possible false
+ * positives) are allowed, adds just the one wider list that contains the range. */
 static int co_fn open_span(covering *c, term_span span)
 {
     postings *p = c->p;

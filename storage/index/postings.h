@@ -37,15 +37,16 @@ typedef struct postings {
 /* Returns false if the file's filter and bounds show that no term matches. */
 bool co_fn postings_may_exist(lookup *x, const terms_file *f);
 bool co_fn postings_may_exist_in(lookup *state, const terms_file *f, uint32_t segment);
-/* Estimates the number of matching postings at these places, without those known to be stale. Fails
- * with ERR_NOT_FOUND if the search must test each term and there are too many. */
+/* Estimates the number of matching postings in this range of row positions, without those known to
+ * be stale. Fails with ERR_NOT_FOUND if the search must test each term and there are too many. */
 int co_fn postings_estimate(lookup *state, terms_file *f, place_range places, uint64_t *ret);
 
 void postings_init(postings *p, lookup *x, const terms_file *f);
 /* The first posting that is not less than `from`, which must not decrease; or NO_POSTING. If it
  * sets `overflows`, the result is the last place to scan instead. */
 int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret);
-/* Reports that the row of a doubtful posting has no matching term. */
+/* Counts a false positive: a posting from a list wider than the search, whose row has no matching
+ * term. After too many, only exact lists are used. */
 void postings_reject(postings *p);
 /* Lists the first blocks in [from, to] that have postings, in ascending order, and returns their
  * number, at most n. It reads and changes nothing, so it misses the postings that are not loaded.

@@ -65,7 +65,8 @@ static size_t find_range(const stale_runs *s, const term_search *terms)
     return i;
 }
 
-/* Returns the position of the first run that does not end before the place. */
+/* Returns the index of the first run of stale postings that does not end before the row position
+ * `place`. */
 static size_t find_run(const stale_search *t, uint64_t place)
 {
     size_t low = 0, high = t->runs.n;
@@ -98,8 +99,8 @@ static stale_search *new_search(const term_search *terms)
     return t;
 }
 
-/* Returns the range's entry, which it creates if necessary, and marks it as the most recent. A full
- * list loses its oldest entry. */
+/* Returns the record of stale postings for a range search, creates it if necessary, and marks it as
+ * the most recent. A full list loses its oldest entry. */
 static stale_search *use_range(stale_runs *s, const term_search *terms)
 {
     const size_t i = find_range(s, terms);
@@ -110,8 +111,8 @@ static stale_search *use_range(stale_runs *s, const term_search *terms)
     return t;
 }
 
-/* Returns the value's entry, which it creates if necessary. Returns NULL if there is no room for
- * another. */
+/* Returns the record of stale postings for an equality search, and creates it if necessary. Returns
+ * NULL if there is no room for another. */
 static stale_search *use_value(stale_runs *s, const term_search *terms)
 {
     stale_search *t = map_get(&s->values, terms->from);

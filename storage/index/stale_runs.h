@@ -30,11 +30,13 @@ typedef struct stale_runs {
 
 void stale_runs_init(stale_runs *s);
 void stale_runs_done(stale_runs *s);
-/* Records that the search's postings at these places are stale from the lookup's time on. The
- * search must be an equality, or a range that accepts all its terms. */
+/* Records that the search's postings in this range of row positions are stale: their rows no longer
+ * match, from the lookup's time on. The search must be an equality, or a range that accepts all its
+ * terms. */
 void stale_runs_add(stale_runs *s, const index_lookup *q, place_range run);
-/* Returns the first run that is stale for the lookup and does not end before the place. If there is
- * none, both ends of the result are UINT64_MAX. */
+/* Returns the first recorded range of row positions whose postings are stale for the lookup, and
+ * that does not end before `place`. If there is none, both ends of the result are UINT64_MAX. */
 place_range stale_runs_find(stale_runs *s, const index_lookup *q, uint64_t place);
-/* Returns the approximate fraction of these places that is stale for the lookup. */
+/* Returns the approximate fraction of this range of row positions whose postings are known to be
+ * stale for the lookup. */
 double stale_runs_measure(stale_runs *s, const index_lookup *q, place_range places);

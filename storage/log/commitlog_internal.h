@@ -131,9 +131,11 @@ void log_segment_remove(commitlog *l, env *e, log_segment *g);
 /* ---- commitlog_stream.c ---- (the stream's worker) */
 log_stream *log_stream_new(commitlog *l, env *e);
 /* Appends a write's record. On success the record is in the buffer file or in the segment, and so
- * survives a kill, unless the stream is slow. */
+ * survives a kill, unless an I/O thread does the stream's writes (is_slow). */
 int log_stream_append(log_stream *s, logged_write *w, err_info *err);
-/* See commitlog_wait_for_room. */
+/* Waits until the stream has a segment with space for the write's record, and creates one if
+ * necessary. Returns COMMITLOG_AGAIN if the write can be retried, or else an error, as
+ * commitlog_wait_for_room does. */
 int co_fn log_stream_wait_for_room(log_stream *s, logged_write *w, int64_t deadline, err_info *err);
 /* Writes a sync mark (segment.h), if no mark covers the records that were synced last. */
 void co_fn log_stream_write_sync_mark(log_stream *s);
@@ -155,7 +157,8 @@ int log_stream_retire_current(log_stream *s, err_info *err);
 int co_fn log_stream_rotate(log_stream *s, err_info *err);
 
 /* ---- commitlog_handover.c ---- (the stream's worker) */
-/* Appends the buffered records to the segment. Suspends only if the stream is slow and has any. */
+/* Writes the buffered records to the segment file. Suspends only if an I/O thread does the stream's
+ * writes (is_slow), and there are records. */
 int log_stream_hand_over(log_stream *s, err_info *err);
 /* Waits until the kernel has the records up to the mark. Returns at once if the worker will append
  * them to preallocated space in this loop iteration, because only a file system failure can prevent

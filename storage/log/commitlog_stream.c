@@ -227,9 +227,10 @@ static void note_appended(log_stream *s, size_t n)
     atomic_store(&s->position, log_position_of(s->current->id, s->current->size));
 }
 
-/* Appends a sync mark to `pending` and to the buffer file. The mark does not raise the log's size,
- * by which the node tells whether it is idle. If the buffer file is full, it also refuses the next
- * record, whose append then writes the mark and the record. */
+/* Appends a sync mark, a record that says up to which time the log is durable, to the buffered
+ * records and to the buffer file. The mark does not raise the log's size, by which the node tells
+ * whether it is idle. If the buffer file is full, it also refuses the next record, whose append
+ * then writes the mark and the record. */
 static void put_sync_mark(log_stream *s)
 {
     log_segment *g = s->current;

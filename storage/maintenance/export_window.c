@@ -112,7 +112,8 @@ static bool has_copyable_format(const export_window *w, const sstable *t)
     return sstable_format(t) != SSTABLE_FORMAT_1 && sstable_format(t) <= w->format;
 }
 
-/* The bytes that a file sends for a range. Entries, unlike blocks, are not compressed. */
+/* Estimates the bytes that streaming sends of an SSTable for a key range. Entries, unlike blocks,
+ * are not compressed. */
 static uint64_t co_fn file_bytes(export_window *w, sstable *t, key_range k)
 {
     uint64_t n = 0;
@@ -146,7 +147,8 @@ static void release_files(export_window *w)
     w->files.n = 0;
 }
 
-/* Fills w->merged from the window's ranges of the memtables, and optionally of the files. */
+/* Merges the entries that the memtables, and optionally the SSTables, have in w's key ranges into
+ * w->merged. */
 static void co_fn merge_entries(export_window *w, bool with_files, entry_run *run)
 {
     scan s;
@@ -249,8 +251,9 @@ static void co_fn end_inside(export_window *w, key_range k, uint64_t wanted)
         end_at(w, end);
 }
 
-/* A window prefers to end with a range. Its files then do not span the gap to the next one, which
- * another sender's files fill. Returns true if the ranges have too little data to copy blocks. */
+/* Shortens the key ranges that are streamed as one unit (the window) to about w->size bytes.
+ * Returns true if the ranges have too little data to copy blocks. A window prefers to end with a
+ * range. Its files then do not span the gap to the next one, which another sender's files fill. */
 static bool co_fn choose_end(export_window *w)
 {
     uint64_t sum = 0;
@@ -270,7 +273,8 @@ static bool co_fn choose_end(export_window *w)
     return sum < COPYABLE_BYTES_MIN;
 }
 
-/* Ends the window at the key if that lies inside it. The key may be null. */
+/* Cuts off w's key ranges at the key, if that lies between their start and their end. The key may
+ * be null. */
 static void end_no_later_than(export_window *w, bytes key)
 {
     if (!key.p || !w->n_ranges || bytes_cmp(key, w->ranges[0].from) <= 0)
@@ -280,8 +284,9 @@ static void end_no_later_than(export_window *w, bytes key)
         end_at(w, key);
 }
 
-/* A window fails as a whole, so corrupt blocks get a window of their own. The rows before them then
- * arrive, and each retry fails before it has sent much. */
+/* Cuts off the key ranges that are streamed as one unit (the window) at the first boundary of a
+ * known corrupt block. A window fails as a whole, so corrupt blocks get a window of their own. The
+ * rows before them then arrive, and each retry fails before it has sent much. */
 static void isolate_corruption(export_window *w)
 {
     for (unsigned i = 0; i < w->version->n_sstables; i++) {
@@ -352,7 +357,8 @@ static void set_from(export_window *w, bytes key)
     buf_bytes(&w->from, key);
 }
 
-/* Appends the next merged entries. Their file needs no ITEM_FILE, because it is the first. */
+/* Appends the next entries of w->merged to the output, as one ITEM_ENTRIES. They need no file
+ * header (ITEM_FILE), because their file is the first. */
 static void put_merged(export_window *w)
 {
     bytes rest = bytes_from(buf_view(&w->merged), w->merged_at);
@@ -380,7 +386,8 @@ static bool co_fn is_worth_copying(export_window *w, sstable *t)
     return has_copyable_format(w, t) && !sstable_is_suspect(t) && n >= least;
 }
 
-/* Appends the ITEM_FILE of a file, and decides whether its blocks are copied. */
+/* Appends the header (ITEM_FILE) that begins an SSTable in the stream, and decides whether its
+ * blocks are copied as they are. */
 static int co_fn announce(export_window *w, sstable *t)
 {
     const sstable_encoding encoding = sstable_get_encoding(t);

@@ -28,14 +28,16 @@ typedef struct export_size {
 int co_fn storage_export_size(storage *s, const export_order *o, export_size *ret, err_info *err);
 
 typedef struct export_window export_window;
-/* Takes about `size` bytes from the start of the ranges, which it copies. It ends before a block
- * that is known to be corrupt. An unknown table has an empty window. May flush the table. */
+/* Opens a snapshot for streaming (a window) of about the first `size` bytes of the order's key
+ * ranges, which it copies. It ends before a block that is known to be corrupt. An unknown table has
+ * an empty window. May flush the table. */
 int co_fn export_window_open(storage *s, const export_order *o, uint64_t size, export_window **ret,
                              err_info *err);
 /* Returns the storage key at which the next window begins, or null if this one has all the
  * ranges. */
 bytes export_window_end(const export_window *w);
-/* Returns the merged entries, which are the whole window if the order had merged_bytes. */
+/* Returns the encoded entries that were merged from the memtables, and possibly from the SSTables.
+ * They are all of the window's data if the export_order had merged_bytes. */
 bytes export_window_merged(const export_window *w);
 /* Appends a page of about max_bytes. Returns 1 if more follow, and 0 after the last. */
 int co_fn export_window_read(export_window *w, uint32_t max_bytes, buf *out, err_info *err);

@@ -231,7 +231,8 @@ typedef struct range_check {
     staging wanted;
 } range_check;
 
-/* Returns 1 if all keys of the file are wanted. */
+/* Opens the SSTable of a range_check. Returns 1 if all its keys lie in the wanted ranges, 0 if not,
+ * or an error. */
 static int check_ranges(void *arg, err_info *err)
 {
     range_check *c = arg;

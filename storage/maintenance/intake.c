@@ -218,7 +218,8 @@ static int co_fn take_item(intake *x, uint8_t tag, reader *in)
     }
 }
 
-/* Writes the page's items up to the next ITEM_FILE, after which worker 0 must plan that file. */
+/* Writes the items of a received page of the stream, up to and including the next file header
+ * (ITEM_FILE). Worker 0 must then choose that file's options. */
 static void co_fn do_put_items(void *arg)
 {
     intake *x = arg;
@@ -229,7 +230,7 @@ static void co_fn do_put_items(void *arg)
     } while (x->result == 0 && rd_left(&x->page) && tag != ITEM_FILE);
 }
 
-/* Chooses the options and the density of the next file. */
+/* Chooses the table options and the compression effort (density) for the next received SSTable. */
 static void plan_file(intake *x)
 {
     const density_job job = {.bytes = x->received_bytes};

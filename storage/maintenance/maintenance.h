@@ -13,8 +13,9 @@
 
 /* Flushes, then merges all SSTables of a table into as few as its strategy keeps. */
 int co_fn storage_compact(storage *s, const uuid *table, err_info *err);
-/* The same, but a size-tiered table gets SSTables of a half, a quarter, ... of its size, down to
- * its min_sstable_size, or to 50 MiB if it sets none. */
+/* Runs a major compaction, as storage_compact does, but splits the output. A size-tiered table gets
+ * SSTables of a half, a quarter, ... of its size, down to its min_sstable_size, or to 50 MiB if it
+ * sets none. */
 int co_fn storage_compact_split(storage *s, const uuid *table, err_info *err);
 /* Flushes, then merges the SSTables that may have one of the partitions. With ignore_grace, the
  * tombstones of these partitions are purged even if they are younger than gc_grace_seconds. */
@@ -44,7 +45,8 @@ void storage_hold_purges(storage *s, const uuid *table);
 void storage_release_purges(storage *s, const uuid *table);
 
 /* Drops the partitions outside of the ranges (sorted, disjoint), file by file; files that have none
- * are left alone. ERR_CORRUPT, after the others: one that may have some is corrupt. */
+ * are left alone. If a corrupt file may have some, it cleans the other files, and then fails with
+ * ERR_CORRUPT. */
 int co_fn storage_cleanup(storage *s, const uuid *table, const key_range *keep, unsigned n_keep,
                           err_info *err);
 /* Returns 1 if an SSTable has a partition outside of the ranges, or is corrupt and may have one. */

@@ -53,10 +53,12 @@ typedef struct scrub {
     atomic_uint_fast64_t done_bytes;
 } scrub;
 
-/* Prepares a scrub whose outputs are as dense as the file. It needs no running node. */
+/* Prepares the scrub of an SSTable, whose outputs are compressed as densely as that file. It needs
+ * no running node. */
 void scrub_init(scrub *x, storage *s, sstable *file, const char *directory,
                 const storage_table_options *o);
-/* Like scrub_init, but for a file of a live table, whose density the node chooses. Worker 0. */
+/* Prepares the scrub of an SSTable of a live table. The node chooses how densely the outputs are
+ * compressed. Worker 0. */
 void scrub_init_for(scrub *ret, storage *s, const storage_table *t, sstable *file);
 /* 1: there is more to do; 0: the outputs are complete; or an error. */
 int scrub_step(scrub *x, uint64_t budget_bytes, err_info *err);

@@ -35,7 +35,8 @@ bool staging_wants(const staging *s, bytes key)
     return i < s->n_ranges && bytes_cmp(s->ranges[i].from, key) <= 0;
 }
 
-/* Seeks to the end of each range, and checks that the next key lies in another range. */
+/* Returns 1 if all keys of the SSTable lie in s->ranges, and otherwise 0. It seeks to the end of
+ * each range, and checks that the next key lies in another range. */
 int co_fn staging_wants_all(const staging *s, sstable *t, err_info *err)
 {
     sstable_iter *it = sstable_iter_new(t);
@@ -291,7 +292,8 @@ static cursor cursor_of(sstable *t)
 
 typedef enum reduced { REDUCED_PARTLY, REDUCED_WHOLLY, REDUCED_NOTHING } reduced;
 
-/* Writes the entries of t that the settled SSTables lack to `to`. Returns a `reduced`. */
+/* Copies to the file `to` those entries of t that add something to the SSTables in x->settled.
+ * Returns whether some, all or none of t's entries were redundant (enum reduced), or an error. */
 static int co_fn copy_missing(reduction *x, sstable *t, const char *to)
 {
     const cursor span = cursor_of(t);

@@ -20,7 +20,7 @@ typedef struct staging {
 } staging;
 
 bool staging_wants(const staging *s, bytes storage_key);
-/* Returns 1 if all entries of the SSTable are wanted, and otherwise 0. */
+/* Returns 1 if all keys of the SSTable lie in the wanted ranges, s->ranges, and otherwise 0. */
 int co_fn staging_wants_all(const staging *s, sstable *t, err_info *err);
 /* Copies the wanted entries of an SSTable to the new file `to`, which is empty if there are none.
  * Returns 1, and writes nothing, if all entries are wanted. */

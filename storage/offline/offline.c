@@ -81,7 +81,8 @@ static int offline_scrub_one(offline *x, sstable *file, manifest_file of, offlin
     return r;
 }
 
-/* Scrubs one SSTable. One that cannot be opened leaves the table, unless no data may be lost. */
+/* Scrubs one SSTable. If it is missing or too corrupt to open, removes it from the table; in strict
+ * mode that is an error instead. */
 static int mend(offline *x, manifest_file of, err_info *err)
 {
     autofree char *path = sstable_path_of(x->options->data_dir, x->table->directory, of.generation);

@@ -43,8 +43,9 @@ static char *caches_path_of(const storage *s, cache_kind kind)
     return xprintf("%s/%s.db", s->o.saved_caches_dir, NAMES[kind]);
 }
 
-/* A scan is not long if it asks for only a few rows, or the table is small. Its blocks are then
- * cached like those of a read by key. */
+/* Whether a range read is long, so that it should not fill the block cache. It is not if it asks
+ * for only a few rows, or the table is small. Its blocks are then cached like those of a read by
+ * key. */
 bool caches_is_long_scan(const reading *r)
 {
     enum { SHORT_SCAN_ROWS = 100, SMALL_TABLE_SHARE = 8 };

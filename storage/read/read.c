@@ -173,8 +173,8 @@ static void begin_scan(reading *r)
     r->scan.spares_caches = !r->command->key.p && caches_is_long_scan(r);
 }
 
-/* Flags the table if the read has passed many dead rows. A live row takes up to two steps, one of
- * them for its partition. */
+/* Sets the table's has_dead_rows, which makes it flush sooner, if the read has passed many dead
+ * rows. A live row takes up to two steps, one of them for its partition. */
 static void note_dead_rows(const reading *r)
 {
     if (r->steps > 2 * (uint64_t)r->result->live_rows + MANY_DEAD_ROWS && !r->table->has_dead_rows)
@@ -534,8 +534,9 @@ static int read_unchanged(reading *r)
     }
 }
 
-/* Every read first tries all files, because an I/O error may be transient. With best_effort, a read
- * that meets one is repeated without the unreadable files. */
+/* Runs a read command on the table's memtables and SSTables. Every read first tries all files,
+ * because an I/O error may be transient. With best_effort, a read that meets one is repeated
+ * without the unreadable files. */
 int read_table(storage *s, storage_table *t, const request *rq, const read_command *c,
                read_result **ret)
 {

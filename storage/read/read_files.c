@@ -24,8 +24,8 @@ static bool is_left_out(const reading *r, const sstable *t)
     return r->skips_unreadable && sstable_is_unreadable(t);
 }
 
-/* The first bytes of the prefix decide, unless they equal those of the file's least or greatest
- * key. */
+/* Whether the partition with this key prefix lies within the key range of SSTable i. The first
+ * bytes of the prefix decide, unless they equal those of the file's least or greatest key. */
 bool read_file_spans(const reading *r, unsigned i, bytes prefix)
 {
     const key_span *span = &r->version->spans[i];

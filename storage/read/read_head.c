@@ -59,8 +59,8 @@ static int head_take_entry(making *m, uint8_t part)
     return result;
 }
 
-/* Adds the files without a prelude to the scan, once the scan has passed the partition's
- * prelude. */
+/* Extends the scan to the SSTables that have only rows of the partition, once the scan has passed
+ * the partition's prelude (its deletions and static row). */
 static int co_fn reach_rows(making *m, bytes prefix)
 {
     if (m->scan.rows.from.p || (inside(m, prefix) && m->scan.key.p[prefix.n] != PART_ROW))

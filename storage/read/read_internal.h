@@ -35,7 +35,8 @@ static inline unsigned read_weight(const reading *r)
     return (r->counters->reads.n + r->counters->scans.n) * 0x9e3779b97f4a7c15 >> 60 ? 0 : 16;
 }
 
-/* The filter for the read's SSTable iterators, or NULL. */
+/* Returns the filter by which the read's SSTable iterators skip large values that it does not need,
+ * or NULL if it needs all. */
 static inline value_filter *read_value_filter(reading *r)
 {
     return r->values.valued ? &r->values : NULL;
@@ -107,8 +108,9 @@ bool co_fn read_file_may_hold(const reading *r, unsigned i, bytes prefix);
 bytes read_cache_key(const reading *r, bytes prefix);
 /* Prefetches the filters of all files, unless places will say which of them to ask. */
 void read_expect_files(const reading *r);
-/* Sets r->places from the key cache, if that is worthwhile. Returns true after a cache miss, when
- * the places rule out no file yet. */
+/* Sets r->places, the record of which SSTables may have the partition, from the key cache, if that
+ * is worthwhile. Returns true after a cache miss, when the new record reflects only the files' key
+ * ranges. */
 bool co_fn read_places(reading *r, bytes prefix);
 /* Only puts them into the cache; false: they are of no use there. */
 bool co_fn read_warm_places(const reading *r, bytes prefix);

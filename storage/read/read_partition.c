@@ -43,7 +43,8 @@ static bool ends_for_memory(const reading *r, size_t n)
     return !a->cap && (!is_compared || account_exceeds(a, n) || account_fits(a, n));
 }
 
-/* A page that may end by its size can also end for lack of memory. */
+/* Whether the result page has reached its limit of rows or of bytes. A page that may end by its
+ * size can also end for lack of memory. */
 bool read_page_is_full(reading *r)
 {
     const read_command *c = r->command;

@@ -95,7 +95,8 @@ static int take_head_ranges(const range_walk *w, const scan_source *x, range_lis
     return r;
 }
 
-/* Adds the ranges of a file, whose iterator stands on the first. */
+/* Adds the partition's range tombstones in an SSTable to the walk. The file's iterator stands on
+ * the first of them. */
 static int co_fn ranges_open_file(void *arg, scan_source *x)
 {
     range_walk *w = arg;
@@ -286,7 +287,8 @@ static void find_next_bound(range_walk *w)
         w->next = first;
 }
 
-/* Positions the sources at the start of the slice, if they are new or the slice is. */
+/* Seeks the sources of range tombstones to the start of the slice, if they are new or the slice
+ * is. */
 static int place_sources(range_walk *w)
 {
     if (w->arrived.n == 0 && w->n_placed == w->n)

@@ -50,8 +50,8 @@ typedef struct range_walk {
     bool past_limit;    /* the read has all its rows: further bounds are not counted */
 } range_walk;
 
-/* Begins the walk of a partition. It also collects the ranges of files that the scan opens after
- * the prelude. */
+/* Begins a walk over a partition's range tombstones. It also collects those of files that the scan
+ * opens later, among the rows. */
 void read_ranges_init(range_walk *w, reading *r, partition *p, bytes prefix);
 void read_ranges_done(range_walk *w);
 /* Where the scan has come to the first range tombstone of the partition. Moves its sources: it must

@@ -245,8 +245,9 @@ static int take_row_of_file(single *x, unsigned i, sstable_iter *it)
     return 0;
 }
 
-/* Reads the row and the prelude `parts` from SSTable i. If the row lies outside the file's
- * clusterings, only the prelude is read. */
+/* Reads the row from SSTable i, with the kinds of deletions and the static row that `parts`
+ * (SSTABLE_HAS_*) names. If the row lies outside the file's clusterings, only those parts are
+ * read. */
 static int ask_sstable(single *x, unsigned i, uint8_t parts)
 {
     reading *r = x->reading;

@@ -243,8 +243,8 @@ static int open_in_partition(scan *s, scan_source *x, bytes key, err_info *err)
     return r == 0 && has_late_ranges ? source_seek(s, x, key, err) : r;
 }
 
-/* Seeks a source and puts it into the heap. A filter is probed only now, because it may be on disk.
- */
+/* Seeks a memtable or an SSTable to the scan's position, and puts it into the merge heap. The bloom
+ * filter is probed only now, because it may be on disk. */
 static int scan_enter(scan *s, scan_source *x, err_info *err)
 {
     bytes key = x->deferred && !s->backward ? x->key : s->sought;
@@ -266,8 +266,8 @@ static int scan_enter(scan *s, scan_source *x, err_info *err)
     return r;
 }
 
-/* The merge is about to open the file on top of the heap. Starts to read it together with the other
- * files that the merge is sure to reach. */
+/* Prefetches from the SSTable on top of the heap, which the merge is about to open, and from the
+ * others that the merge is sure to reach. */
 static void co_fn start_sure_files(scan *s)
 {
     scan_forecast f = scan_forecast_begin(s, s->heap[0]);
@@ -348,7 +348,8 @@ static bytes first_partition(const scan *s, const sstable_stats *st)
     return bytes_of(st->min_key.p, key_partition_length(s->partitioner, st->min_key));
 }
 
-/* Whether the file has nothing of the prelude, or of the slice that is being read. */
+/* Whether an SSTable can stay out of the merge for now, because it has nothing of what is being
+ * read: the partition's prelude (deletions and static row), or the current slice. */
 static bool can_wait(const scan *s, const scan_source *x)
 {
     if (!s->rows.from.p)
@@ -359,8 +360,9 @@ static bool can_wait(const scan *s, const scan_source *x)
     return !sstable_stats_touch_slice(st, bytes_from(s->rows.from, n + 1), end);
 }
 
-/* Enters the file now, or when the merge reaches its bound. With a reader, the files that a seek
- * must open are deferred too, so that their first reads overlap. */
+/* Adds an SSTable to the merge now, or defers that until the merge reaches the key `bound`. In a
+ * scan that prefetches (s->reader), the files that a seek must open are deferred too, so that their
+ * first reads overlap. */
 static int enter_at(scan *s, scan_source *x, bytes bound, err_info *err)
 {
     x->key = BYTES_NULL;
@@ -376,8 +378,10 @@ static int enter_at(scan *s, scan_source *x, bytes bound, err_info *err)
     return 0;
 }
 
-/* A read of the latest rows of a time series ends before the bounds of most files, and a later page
- * begins behind those of others. A scan of a range needs few shards at a time. */
+/* Adds a source to the merge, or defers an SSTable until the merge reaches the first key that it
+ * can have (its bound). A read of the latest rows of a time series ends before the bounds of most
+ * files, and a later page begins behind those of others. A scan of a range needs few shards at a
+ * time. */
 static int enter_or_defer(scan *s, scan_source *x, err_info *err)
 {
     x->deferred = x->waits = false;
@@ -431,8 +435,9 @@ static bool has_unread_prelude(const scan_source *x)
     return x->prelude && !x->left_out && !x->started;
 }
 
-/* Prefetches the prelude of this file and of older ones. A partition deletion would make the older
- * files needless, so it prefetches no more files with deletions than the scan has opened so far. */
+/* Prefetches the partition's prelude (deletions and static row) from the SSTable `first` and from
+ * older ones. A partition deletion would make the older files needless, so it prefetches no more
+ * files with deletions than the scan has opened so far. */
 static void co_fn start_prelude(scan *s, scan_source *first, deletion newest)
 {
     unsigned n = 0, with_deletions = 0;
@@ -475,7 +480,8 @@ static bool precedes_heap(const scan *s, const scan_source *x)
     return s->heap_size == 0 || scan_before(s, x, s->heap[0]);
 }
 
-/* Adds the waiting files that the slice touches. The other sources are already at the slice. */
+/* Adds to the merge those SSTables that were left out so far, and that the new slice touches. The
+ * other sources are already at the slice. */
 static int admit_files(scan *s, err_info *err)
 {
     s->sought = s->rows.from;
@@ -530,8 +536,9 @@ static int scan_advance(scan *s, scan_source *x, err_info *err)
     return r;
 }
 
-/* Continues after x, the last current source, has moved. Most of the heap are files that the
- * merge has not reached, so a push and a pop would both pass all of its levels. */
+/* Moves the scan to its next key, after x, the last source of the current key, has advanced. Most
+ * of the heap are files that the merge has not reached, so a push and a pop would both pass all of
+ * its levels. */
 static int take_after(scan *s, scan_source *x, err_info *err)
 {
     if (precedes_heap(s, x))

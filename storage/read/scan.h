@@ -108,18 +108,19 @@ scan_source *scan_add_sstable(scan *s, sstable *t); /* valid until the next is a
 void scan_add_head(scan *s, const head *h);
 /* Forward: to the first key >= `key`. Backward: to the last key < `key`. */
 int co_fn scan_seek(scan *s, bytes key, bool backward, err_info *err);
-/* Forward to the first entry of a partition or behind it. Until scan_seek_rows, the scan is
- * complete only for the prelude, and opens only the SSTables that have one of `parts`
- * (SSTABLE_HAS_*). Sources must have been added newest first; SSTables with nothing but what the
- * partition's deletion covers take no part. The prefix and the keys of seeks must outlive the scan.
- */
+/* Seeks forward to the first entry of a partition, or past it if there is none. Until
+ * scan_seek_rows, the scan is complete only for the prelude (deletions and static row), and opens
+ * only the SSTables that have one of `parts` (SSTABLE_HAS_*). Sources must have been added newest
+ * first; SSTables with nothing but what the partition's deletion covers take no part. The prefix
+ * and the keys of seeks must outlive the scan. */
 int co_fn scan_seek_partition(scan *s, bytes prefix, uint8_t parts, err_info *err);
-/* To the first or last row of a slice of one partition, or past the slice. After
- * scan_seek_partition the scan is complete only within the slice. Forward slices must ascend. */
+/* Seeks to the first row of a slice of one partition (the last if `backward`), or past the slice if
+ * it has none. After scan_seek_partition the scan is complete only within the slice. Forward slices
+ * must ascend. */
 int co_fn scan_seek_rows(scan *s, key_range rows, bool backward, err_info *err);
-/* For a scan with a reader: the files need not read ahead beyond this key; null: no end. It must
- * outlive the scan. */
+/* Tells a scan that prefetches (s->reader) not to read ahead beyond the key `end`; null: no end.
+ * The key must outlive the scan. */
 void scan_expect_end(scan *s, bytes end);
-/* Ends scan_seek_partition. The scan must seek next. */
+/* Lifts the scan's restriction to the partition of scan_seek_partition. The scan must seek next. */
 void scan_leave_partition(scan *s);
 int co_fn scan_next(scan *s, err_info *err);

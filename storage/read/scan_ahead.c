@@ -10,7 +10,8 @@ static uint64_t entry_bytes(const sstable_stats *st)
     return st->data_bytes / MAX(st->entries, 1) + 1;
 }
 
-/* How many entries of the file meet the demand. */
+/* Estimates how many entries of the SSTable supply the rows or the bytes that the read still wants
+ * (d). */
 static uint64_t entries_for(scan_demand d, const scan_source *x)
 {
     if (d.bytes == UINT64_MAX)
@@ -25,7 +26,8 @@ static uint64_t subtract_supply(uint64_t demand, uint64_t by)
     return demand == UINT64_MAX ? demand : demand - MIN(demand, by);
 }
 
-/* The most that a source can supply of one partition. Only a file with statistics has a bound. */
+/* Estimates the most rows and bytes that a source can have of one partition. Only a file with
+ * statistics has a bound. */
 static scan_demand supply_of(const scan_source *x)
 {
     const sstable_stats *st = x->table ? sstable_get_stats(x->table) : NULL;

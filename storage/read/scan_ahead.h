@@ -19,7 +19,8 @@ typedef struct scan_forecast {
 } scan_forecast;
 
 scan_forecast scan_forecast_begin(const scan *s, const scan_source *first);
-/* Call it for the sources in the order of the merge. False: the merge may end before this one. */
+/* Whether the merge is sure to reach source x before the read has all that it wants. If so, deducts
+ * what x can supply from the forecast. Call it for the sources in the order of the merge. */
 bool scan_forecast_reaches(scan_forecast *f, const scan *s, scan_source *x);
 /* Starts the first reads of those sources that are files and were not started before. It
  * overwrites the array. */

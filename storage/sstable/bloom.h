@@ -24,7 +24,7 @@ bloom bloom_of(bytes filter);
 /* Prefetches the bits of the first probes, which rule out most absent keys. */
 void bloom_prefetch(const bloom *b, uint32_t hash);
 bool bloom_may_have(const bloom *b, uint32_t hash);
-/* Like bloom_may_have, for a filter whose bits are inverted and which another thread may be
- * writing. */
+/* Whether a bloom filter whose bits are stored inverted may contain the key with this hash. Another
+ * thread may be writing the filter. */
 bool bloom_inverse_may_have(const _Atomic uint8_t *bits, uint32_t n_bits, uint32_t probes,
                             uint32_t hash);

@@ -33,7 +33,8 @@ typedef struct chunk_span {
 } chunk_span;
 /* What lies inside a chunk costs all of it. */
 int co_fn chunk_file_read(const chunk_file *c, chunk_span at, void *p, err_info *err);
-/* Like chunk_file_read, but reads the file's bytes from `from`. */
+/* Reads the span `at` of the uncompressed content into p. Unlike chunk_file_read, it gets the
+ * file's stored bytes from `from`. */
 int co_fn chunk_file_read_from(const chunk_file *c, const byte_source *from, chunk_span at, void *p,
                                err_info *err);
 /* Sends for where that one lies. */

@@ -30,8 +30,8 @@ typedef struct file_footer {
 
 /* Appends the index and the footer, whose index_bytes and index_check follow from the index. */
 void footer_write(const file_footer *f, bytes index, buf *out);
-/* `size` is the size of the file. ret->format is 0 if the file has no footer: format 1 has one only
- * if its LevelDB table is stored in chunks (chunk_file.h). */
+/* Reads and decodes the footer of an SSTable of `size` bytes. ret->format is 0 if the file has no
+ * footer: format 1 has one only if its LevelDB table is stored in chunks (chunk_file.h). */
 int co_fn footer_read(chunk_source read, void *arg, uint64_t size, file_footer *ret, err_info *err);
 /* Reads and checks the index. The caller frees ret->p. */
 int co_fn footer_read_index(chunk_source read, void *arg, const file_footer *f, bytes *ret,

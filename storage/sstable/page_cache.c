@@ -177,7 +177,8 @@ static bool test_and_clear_used(page *p)
     return atomic_exchange_explicit(&p->slot->used, false, memory_order_relaxed);
 }
 
-/* Empties the page's slot, unless it is pinned. */
+/* Clears the slot through which readers find a cached page. Returns false, and leaves the page
+ * there, if a reader has pinned it. */
 static bool try_to_evict(page *p)
 {
     page_slot *s = p->slot;
@@ -205,8 +206,8 @@ static void evict_scanned(page_cache *c, uint64_t keep, uint64_t most)
     }
 }
 
-/* Evicts from one clock until all pages take at most `most` bytes. Two rounds find every page that
- * is not in use. */
+/* Evicts pages of one list by the clock algorithm, until all cached pages take at most `most`
+ * bytes. Two rounds find every page that is not in use. */
 static void evict_by_clock(page_cache *c, list *clock, uint64_t most)
 {
     for (uint64_t left = 2 * c->pages; left > 0 && c->bytes > most && !list_empty(clock); left--) {

@@ -40,11 +40,14 @@ struct page_slot {
 };
 
 typedef struct page_cache page_cache;
-/* `blocks` may be NULL; its current capacity is the shared budget. The limit is three quarters of
- * what remains of the budget after page_cache_charge, and min_bytes in any case. */
+/* Creates the cache of bloom filters, index pages and dictionaries. It shares a memory budget with
+ * the block cache `blocks`, which may be NULL; that cache's current capacity is the budget. The
+ * limit is three quarters of what remains of the budget after page_cache_charge, and min_bytes in
+ * any case. */
 page_cache *page_cache_new(uint64_t min_bytes, lru_cache *blocks);
-/* Raises the limit to `bytes`, less what is charged. The memory that this adds to the shared budget
- * is used first, and never holds blocks. Call it before the cache is used. */
+/* Raises the cache's memory limit to `bytes`, less what page_cache_charge has taken. The memory
+ * that this adds to the shared budget is used first, and never holds blocks. Call it before the
+ * cache is used. */
 void page_cache_raise_limit(page_cache *c, uint64_t bytes);
 page_cache *page_cache_free(page_cache *c); /* NULL is fine; returns NULL */
 uint64_t page_cache_bytes(page_cache *c);   /* the memory of the filters and pages */
@@ -64,8 +67,8 @@ page *page_pin(page_slot *s, bool is_scan);
 page *page_new(size_t size, bool cached);
 /* Caches a new page unless the slot has one by now. The caller still holds the page. */
 void page_cache_put(page_cache *c, page_slot *s, page *p, bool is_scan);
-/* Like page_cache_put, for a slot that belongs to no cache. The slot's owner frees the page in the
- * end. */
+/* Stores a page permanently in a slot that belongs to no cache, unless the slot has one by now. The
+ * caller still holds the page. The slot's owner frees the page in the end. */
 void page_keep(page_slot *s, page *p);
 void page_release(page *p); /* NULL is fine */
 /* Empties a slot that no reader uses any more. */

@@ -21,7 +21,8 @@ static bool has_format_2(const paged_builder *b)
     return b->layout.format == SSTABLE_FORMAT_2;
 }
 
-/* Ends a part of the file that begins at `from` in the output. */
+/* Appends the checksum of the output's bytes from `from` on, and advances the file offset past
+ * those bytes and the checksum. */
 static void put_check(paged_builder *b, size_t from)
 {
     buf_be32(b->out, chunk_check(b->offset, bytes_from(buf_view(b->out), from)));

@@ -66,21 +66,25 @@ void paged_builder_done(paged_builder *b);
 /* Keys must ascend. partition_size is the size of the key's partition prefix if the key begins a
  * partition, and 0 otherwise. */
 void paged_builder_add(paged_builder *b, bytes key, size_t partition_size, bytes value);
-/* The same for a row with at least one large value. */
+/* Adds a row with at least one large value: a stub entry, and then a block for each large value.
+ * The key and partition_size are as in paged_builder_add. */
 void paged_builder_add_split(paged_builder *b, bytes key, size_t partition_size,
                              const split_row *r);
 /* Before adding a partition deletion or a static row: puts its key into the filter too. */
 void paged_builder_note_prelude(paged_builder *b, bytes key);
-/* Chooses the encoding from the held blocks and writes them, unless that is done already. */
+/* Chooses the file's compression from its first blocks, which were held back in memory, and writes
+ * them. Does nothing if that is done already. */
 void paged_builder_write_held(paged_builder *b);
 
 /* Before the first entry: takes the encoding of another file of this format. Returns false if the
  * encoding is malformed (block_encoder_adopt). */
 bool paged_builder_adopt(paged_builder *b, compression_kind kind, bytes dictionary);
-/* Ends the current section, and begins one of blocks from that file. The filter must be theirs. */
+/* Ends the current section (the blocks of one index page), and begins one for blocks that are
+ * copied from another SSTable. `filter` must be the bloom filter of those blocks. */
 void paged_builder_begin_copy(paged_builder *b, bytes filter);
-/* Separators must ascend. `length` is as in the block's record. Returns false if the section would
- * become too large. */
+/* Appends a block of another SSTable in its stored form. Returns false if the current section would
+ * become too large. Separators (the blocks' index keys) must ascend. `length` is as in the block's
+ * index record. */
 bool paged_builder_copy_block(paged_builder *b, bytes separator, bytes stored, uint32_t length);
 /* Call this before adding the next entry. last_key is the last key of the last copied block. */
 void paged_builder_end_copy(paged_builder *b, bytes last_key);

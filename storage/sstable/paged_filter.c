@@ -31,7 +31,8 @@ int co_fn paged_check_filters(const paged_index *x, err_info *err)
     return r;
 }
 
-/* Returns NULL if the section has no filter, or it cannot be read. */
+/* Returns a section's bloom filter from the page cache, or else from the disk. The caller releases
+ * it. Returns NULL if the section has no filter, or it cannot be read. */
 static page *co_fn hold_filter(const paged_index *x, section *s, bool is_scan)
 {
     page_cache *c = x->from.cache;

@@ -29,9 +29,9 @@ enum { ENTRY_BYTES_MAX = 1 << 30, BLOCK_BYTES_MAX = ENTRY_BYTES_MAX + (65 << 20)
  * between the copies. */
 enum { DICTIONARY_COPIES = 2 };
 
-/* The key of a prelude (a partition deletion or a static row) is in the filter with two hashes,
- * which squares the probability of a false positive. That matters because one read may probe the
- * filters of hundreds of time windows for it. */
+/* Derives a second bloom filter hash for the key of a prelude (a partition deletion or a static
+ * row). Two hashes square the probability of a false positive. That matters because one read may
+ * probe the filters of hundreds of time windows for such a key. */
 static inline uint32_t prelude_second_hash(uint32_t hash)
 {
     return (hash ^ hash >> 15) * 0x9e3779b1;

@@ -55,7 +55,8 @@ static void advance(summary_walk *w, uint64_t n)
     w->in.bad |= __builtin_add_overflow(w->offset, n, &w->offset);
 }
 
-/* Passes over the filters of the sections before `end`. */
+/* Assigns file offsets to the bloom filters of the sections before `end` that have none yet, and
+ * advances w->offset past them. */
 static void place_filters(paged_index *x, summary_walk *w, uint32_t end)
 {
     for (; w->unplaced < end; w->unplaced++) {
@@ -65,7 +66,8 @@ static void place_filters(paged_index *x, summary_walk *w, uint32_t end)
     }
 }
 
-/* Passes over a copy of the dictionary, if the file has one. */
+/* Records w->offset as the file offset of one copy of the compression dictionary, and advances past
+ * it. Does nothing if the file has no dictionary. */
 static void place_dictionary(paged_index *x, summary_walk *w, unsigned copy)
 {
     if (!x->dictionary)
@@ -74,7 +76,8 @@ static void place_dictionary(paged_index *x, summary_walk *w, unsigned copy)
     advance(w, dictionary_size(x));
 }
 
-/* Also sets the first block of the next section, and the offset of its content. */
+/* Parses section i's entry of the index summary into x->sections[i]. Also sets the first block of
+ * the next section, and the offset of its content. */
 static void take_section(paged_index *x, uint32_t i, summary_walk *w)
 {
     section *s = &x->sections[i];
@@ -231,7 +234,8 @@ static bool record_is_value(const uint8_t *records, uint32_t i)
     return record_field(records, i, RECORD_LENGTH) & RECORD_IS_VALUE;
 }
 
-/* Returns record i, or that of its row's block if it is a value block. No page begins with one. */
+/* Returns i, or, if index record i describes a block with a large value, the number of the record
+ * of the block with that value's row. No page begins with a value block. */
 static uint32_t record_of_row(const uint8_t *records, uint32_t i)
 {
     while (record_is_value(records, i))
@@ -280,7 +284,8 @@ int co_fn paged_read_part(const paged_index *x, const file_part *part, bool cach
     return r;
 }
 
-/* Reads the page of the hold's section, without a filter, and caches it. */
+/* Reads the index page of section h->section into h->page, without its bloom filter, and caches
+ * it. */
 static int co_fn fetch_page(const paged_index *x, page_hold *h, err_info *err)
 {
     section *s = &x->sections[h->section];
@@ -332,9 +337,10 @@ typedef struct record_range {
     uint32_t first, n;
 } record_range;
 
-/* Tokens are spread evenly, so a key's distance from its section's ends predicts its record. This
- * prefetches the records around that one, and returns them if they include the key's block. Else it
- * returns all records. */
+/* Returns the range of an index page's records in which to search for a key that begins with
+ * `head`. Tokens are spread evenly, so the key's distance from its section's ends predicts its
+ * record. This prefetches the records around that one, and returns them if they include the key's
+ * block. Else it returns all records. */
 static record_range guess_records(const paged_index *x, uint32_t i, const uint8_t *records,
                                   uint64_t head)
 {

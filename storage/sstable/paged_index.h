@@ -64,10 +64,12 @@ const paged_facts *paged_index_facts(const paged_index *x);
  * Only one caller at a time may load. */
 bool co_fn paged_load_filter(paged_index *x, filter_rank rank, unsigned sections);
 bool paged_has_resident_filter(const paged_index *x);
-/* These three also return true if the filter cannot be read. */
+/* Whether the file may have the partition, by its bloom filter. This function and the next two also
+ * return true if the filter cannot be read. */
 bool co_fn paged_may_contain(const paged_index *x, bytes partition_prefix);
 bool co_fn paged_may_contain_for_scan(const paged_index *x, bytes partition_prefix);
-/* `key` is that of a partition deletion or a static row. */
+/* Whether the file may have the partition deletion or the static row with this key, by its bloom
+ * filter. */
 bool co_fn paged_may_have_prelude(const paged_index *x, bytes key);
 void paged_prefetch(const paged_index *x, bytes partition_prefix);
 /* Appends the filter of a block's section, or nothing if it cannot be read. */
@@ -97,7 +99,8 @@ typedef struct section_place {
     bool page_is_cached;                /* when this was returned */
     uint64_t filter_offset, filter_end; /* equal if probing the filter needs no read */
 } section_place;
-/* These three use only the summary. The file must have blocks. */
+/* These three return where a section (the blocks of one index page) lies in the file, given a key,
+ * a block or an offset in it. They use only the summary in memory. The file must have blocks. */
 section_place paged_section_of_key(const paged_index *x, bytes key);
 section_place paged_section_of_block(const paged_index *x, uint32_t block);
 section_place paged_section_at(const paged_index *x, uint64_t offset); /* or the last one */

@@ -38,8 +38,8 @@ typedef struct file_part {
     size_t from, n;
 } file_part;
 
-/* Reads and checks a part, and returns the wanted bytes. Set `cached` if they are meant for the
- * cache. */
+/* Reads a piece of the file, such as an index page, and verifies its checksum. *ret is a new page
+ * with the part->n bytes from part->from on. Set `cached` if they are meant for the cache. */
 int co_fn paged_read_part(const paged_index *x, const file_part *part, bool cached, page **ret,
                           err_info *err);
 uint32_t paged_find_section(const paged_index *x, bytes key);

@@ -22,7 +22,8 @@ typedef struct extent {
     uint64_t from, to;
 } extent;
 
-/* Converts file offsets to positions, or back. Multiples of a window's size stay aligned. */
+/* Converts file offsets to positions, which ascend in the direction of reading, or back. Multiples
+ * of the prefetch size stay aligned. */
 static extent orient(const read_ahead *a, extent x)
 {
     const uint64_t origin = roundup(a->table->size, WINDOW_STEP_MAX);
@@ -39,8 +40,8 @@ static void prefetch(const sstable *t, extent offsets)
     sstable_prefetch_bytes(t, offsets.from, offsets.to - offsets.from);
 }
 
-/* Returns the range of positions of a block. In format 1, `at` may count bytes before
- * compression. */
+/* Returns the byte range of a block, as positions in the direction of reading. In format 1, `at`
+ * may count bytes before compression. */
 static extent co_fn locate(const read_ahead *a, const block_place *at)
 {
     const table_reader *table = a->content->table;
@@ -64,8 +65,8 @@ static bool co_fn place_key(const read_ahead *a, page_hold *page, bytes key, blo
            table_place_block(table, page, number, ret, &ignored) == 0;
 }
 
-/* Sets `stop` to the end of the block that holds the end key. Until that key's index page is in
- * memory, it uses the end of the key's section. */
+/* Sets a->stop, where read-ahead ends, to the end of the block that holds a->end_key. Until that
+ * key's index page is in memory, it uses the end of the key's section. */
 static void co_fn find_stop(read_ahead *a, page_hold *cursor_page)
 {
     a->stop = last_position(a);
@@ -112,9 +113,10 @@ static bool continues_run(const read_ahead *a, extent b)
            b.from <= a->run.end + RUN_GAP_MAX;
 }
 
-/* Continues the run of an earlier iterator, if one leads to this block. What is read again does not
- * count, so a slice that is read repeatedly does not grow its window. Small random slices can be
- * adjacent, so only a long run reads beyond the end of a slice. */
+/* Takes over the read-ahead state of an earlier iterator, if its run of sequential reads leads to
+ * this block. What is read again does not count, so a slice that is read repeatedly does not
+ * prefetch ever more. Small random slices can be adjacent, so only a long run reads beyond the end
+ * of a slice. */
 static void inherit_run(read_ahead *a, extent b)
 {
     read_run found, *run = &a->run;
@@ -132,7 +134,8 @@ static void inherit_run(read_ahead *a, extent b)
         run->fetched = MAX(run->fetched, found.fetched);
 }
 
-/* Continues the current run if it leads to this block, and otherwise begins a new one. */
+/* Continues the current run of sequential reads if it leads to block b, and otherwise begins a new
+ * one. */
 static void enter_run(read_ahead *a, extent b, int64_t hop)
 {
     if (!continues_run(a, b)) {
@@ -167,8 +170,9 @@ static uint64_t power_of_two_within(uint64_t n)
     return UINT64_C(1) << (63 - __builtin_clzll(n));
 }
 
-/* Extends a full-size forward window to the index page of the last section that it reaches, and
- * returns its new end. The page lies after its blocks, but is needed before them. */
+/* Extends a full-size forward prefetch that ends at `end` to the index page of the last section
+ * that it reaches, and returns the new end. The page lies after its blocks, but is needed before
+ * them. */
 static uint64_t include_page(const read_ahead *a, uint64_t end, uint64_t lead)
 {
     if (a->backward || !a->content->paged || lead < SSTABLE_READ_AHEAD)
@@ -177,8 +181,9 @@ static uint64_t include_page(const read_ahead *a, uint64_t end, uint64_t lead)
     return s.offset > a->run.end && s.end > end && s.end - end <= SECTION_BYTES_MAX ? s.end : end;
 }
 
-/* Starts the device reads for `needed` and for `lead` bytes more. A window ends at a multiple of
- * its size, so it advances by whole steps, whichever request moves it. */
+/* Prefetches the range `needed` and `lead` bytes more, as far as that was not done before. The
+ * prefetched range (the window) ends at a multiple of its size, so it advances by whole steps,
+ * whichever request moves it. */
 static void advance_window(read_ahead *a, extent needed, uint64_t lead)
 {
     const uint64_t step = 2 * power_of_two_within(lead);
@@ -191,8 +196,8 @@ static void advance_window(read_ahead *a, extent needed, uint64_t lead)
     a->run.fetched = end;
 }
 
-/* Returns how far the window should reach beyond the block: to the end of the expected entries, or
- * twice as far as the run has gone beyond them. */
+/* Returns how many bytes to prefetch beyond block b: up to the end of the entries that the caller
+ * expects, or twice as many as the sequential reads have gone beyond them. */
 static uint64_t lead_of(const read_ahead *a, extent b)
 {
     const uint64_t expected = a->entries ? expected_bytes(a) : 0, had = a->used + b.to - b.from;
@@ -203,9 +208,10 @@ static uint64_t lead_of(const read_ahead *a, extent b)
 
 /* ---- the buffer ---- */
 
-/* Returns the largest buffer that the request can afford. This is a small part of the memory that
- * it may still use, so the buffers of many files shrink and leave enough for the result. A buffer
- * never takes the budget's reserve. */
+/* Returns the size of the largest read-ahead buffer that the request can afford. This is a small
+ * part of the memory that it may still use, so the buffers of many files shrink and leave enough
+ * for the result. A buffer never takes the memory that the budget reserves for one large
+ * request. */
 static size_t affordable_bytes(const read_ahead *a)
 {
     const memory_account *m = a->account;
@@ -234,8 +240,8 @@ static bool is_buffered(const read_ahead *a, uint64_t offset, size_t n)
     return offset >= a->buffer_offset && offset + n <= a->buffer_offset + a->buffered;
 }
 
-/* Returns the positions that one system call should read for this block: either about two blocks or
- * more, or only the block. */
+/* Returns the byte range that one system call should read for this block: either about two blocks
+ * or more, or only the block. */
 static extent plan_read(const read_ahead *a, extent b)
 {
     if (a->run.blocks < FIRST_BLOCKS || b.from < a->exact_until ||
@@ -270,7 +276,8 @@ static int co_fn read_buffered(void *arg, uint64_t offset, void *p, size_t n, er
 
 /* ---- blocks ---- */
 
-/* Moves the window and the buffer to a block. */
+/* Reads ahead from block b, if that is worthwhile: prefetches the bytes after it, and refills the
+ * iterator's buffer. */
 static void co_fn read_beyond(read_ahead *a, page_hold *page, extent b)
 {
     const extent x = orient(a, b);
@@ -288,7 +295,8 @@ static void co_fn read_beyond(read_ahead *a, page_hold *page, extent b)
         resize_buffer(a, 0);
 }
 
-/* Whether to put the block into the block cache. A long run uses only the cache's free part. */
+/* Whether to put the block into the block cache. A long sequential read uses only the cache's free
+ * part. */
 static bool keeps_block(const read_ahead *a, bool cursor_keeps)
 {
     const lru_cache *cache = a->table->cache;
@@ -318,7 +326,8 @@ void read_ahead_end(read_ahead *a)
 
 /* ---- reads that start early ---- */
 
-/* The summary's size is known only from the footer, so this guesses a size that covers most
+/* Prefetches the end of the file, with the index summary, unless the index is in memory. The
+ * summary's size is known only from the footer, so this guesses a size that covers most
  * summaries. */
 void sstable_start_summary(const sstable *t)
 {
@@ -388,7 +397,8 @@ static void start_pages_of(const read_ahead *a, const uint32_t *numbers, unsigne
     }
 }
 
-/* Nearby blocks share a device read, and blocks within the run's window need none. */
+/* Prefetches the blocks with these ascending numbers. Nearby blocks share a device read, and blocks
+ * that were prefetched already need none. */
 void co_fn read_ahead_start_blocks(const read_ahead *a, const uint32_t *numbers, unsigned n)
 {
     const table_reader *table = a->content->table;

@@ -53,8 +53,8 @@ typedef struct read_ahead {
     size_t buffered, capacity;
 } read_ahead;
 
-/* Reads a block through c->ahead. `hop` is the number of blocks that the cursor has moved by, or 0
- * if it had no block before. */
+/* Reads a block for a cursor, and reads ahead (c->ahead) while the cursor's blocks are sequential.
+ * `hop` is the number of blocks that the cursor has moved by, or 0 if it had no block before. */
 int co_fn read_ahead_block(table_cursor *c, const block_place *at, int64_t hop, block **ret,
                            err_info *err);
 /* Starts the device reads for the blocks with these numbers. See sstable_iter_start_blocks. */
@@ -71,7 +71,7 @@ enum { RUN_GAP_MAX = 32 << 10 }; /* the largest gap within a run: an index page,
 enum { RUN_LONG_BYTES = 64 << 10 };
 typedef struct recent_runs recent_runs;
 void recent_runs_add(sstable *t, const read_run *run);
-/* Moves a run that covers this position, or ends shortly before it, to *ret. Returns false if there
- * is none. */
+/* Finds a recent run of sequential reads in the SSTable that covers this position, or ends shortly
+ * before it, and moves it to *ret. Returns false if there is none. */
 bool recent_runs_take(sstable *t, uint64_t position, bool backward, read_run *ret);
 void recent_runs_free(sstable *t);

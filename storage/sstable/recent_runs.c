@@ -21,8 +21,8 @@ static void free_runs(recent_runs *r)
     free(r);
 }
 
-/* Returns the SSTable's slots. They are allocated on first use, because most SSTables are never
- * scanned. */
+/* Returns the SSTable's record of its recent sequential reads. It is allocated on first use,
+ * because most SSTables are never scanned. */
 static recent_runs *runs_of(sstable *t)
 {
     recent_runs *r = t->runs, *none = NULL;
@@ -48,8 +48,8 @@ void recent_runs_add(sstable *t, const read_run *run)
     pthread_mutex_unlock(&r->lock);
 }
 
-/* Whether a read at this position continues the run. A replica may read more rows than a page
- * returns, so the next page can begin before the run's end. */
+/* Whether a read at this position continues a run of sequential reads. A replica may read more rows
+ * than a page returns, so the next page can begin before the run's end. */
 static bool leads_to(const read_run *run, uint64_t position)
 {
     return run->blocks && position <= run->end + RUN_GAP_MAX &&

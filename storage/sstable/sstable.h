@@ -55,8 +55,8 @@ int sstable_writer_end_copy(sstable_writer *w, bytes last_key, err_info *err);
 /* Before sstable_writer_finish: accounts for the copied blocks by the statistics of their file.
  * ERR_CORRUPT: no entry follows the last of them. */
 int sstable_writer_inherit(sstable_writer *w, const sstable_stats *source, err_info *err);
-/* What the file would have if it ended now, without its last index page, filters and statistics.
- * The first blocks count with their full length until their encoding is chosen. */
+/* Returns the size that the file would have if it ended now, without its last index page, filters
+ * and statistics. The first blocks count with their full length until their encoding is chosen. */
 uint64_t sstable_writer_size(const sstable_writer *w);
 /* Whether the file has reached this size after compression. To find out, the writer may choose the
  * encoding of its blocks early. */
@@ -229,7 +229,7 @@ typedef struct sstable_slice {
  * Each step may be left out. The bytes go to the kernel's page cache, so nothing is allocated and
  * nothing must be cancelled. Errors are left to the seek. Steps 2 and 3 search the file's index,
  * and make a system call unless the node's caches have the bytes, so skip them for one file. */
-/* Starts to read the summary if the file rests. */
+/* Prefetches the file's index summary, unless the index is in memory. */
 void sstable_start_summary(const sstable *t);
 /* Starts to read the index page and the filter for a key, unless they are cached.
  * It waits only for the summary. */
@@ -242,15 +242,16 @@ void co_fn sstable_start_blocks(sstable *t, bytes key, bool backward, const ssta
  * An iterator reads ahead by itself while its blocks follow each other (read_ahead.h). */
 typedef struct sstable_iter sstable_iter;
 sstable_iter *sstable_iter_new(sstable *t);
-/* The same, but it charges large blocks to the arena's account. A move returns ERR_NEEDS_MEMORY if
- * the account refuses a block. */
+/* Creates an iterator that charges large blocks to the arena's memory account. A move returns
+ * ERR_NEEDS_MEMORY if the account refuses a block. */
 sstable_iter *sstable_iter_new_for(sstable *t, const arena *a);
 /* Before the first seek: its blocks go into the cache even if that is full. */
 void sstable_iter_keep_blocks(sstable_iter *it);
-/* Before the first seek: its blocks seldom go into the cache, because the caller caches the row. */
+/* Makes the iterator seldom put its blocks into the block cache, because the caller caches the row.
+ * Call it before the first seek. */
 void sstable_iter_spare_cache(sstable_iter *it);
-/* Its next moves read only the value blocks that the filter needs, so its rows may lack values
- * (model/row/large_values.h). The filter must outlive these moves. */
+/* Makes the iterator's next moves read only the large values that `f` needs, so its rows may lack
+ * values (model/row/large_values.h). The filter must outlive these moves. */
 void sstable_iter_filter_values(sstable_iter *it, value_filter *f);
 /* Before a seek: makes the iterator read the expected entries at once, and read ahead no further
  * than slice->end, which must stay valid until the next call. The call itself reads nothing. */
@@ -267,8 +268,8 @@ int co_fn sstable_iter_seek(sstable_iter *it, bytes key, bool backward, err_info
  * size. An entry that is larger than a block is the last of its block. */
 int co_fn sstable_iter_seek_share(sstable_iter *it, double share, err_info *err);
 /* Before a seek: keeps the iterator from evicting cached pages and blocks that other reads use, and
- * lets its buffer grow to buffer_max bytes. If the file rests, this reads its summary; the seek
- * reports any error. */
+ * lets its buffer grow to buffer_max bytes. If the file's index is not in memory, this reads its
+ * summary; the seek reports any error. */
 void co_fn sstable_iter_mark_scan(sstable_iter *it, size_t buffer_max);
 /* One on, in the direction of the last seek. */
 int co_fn sstable_iter_next(sstable_iter *it, err_info *err);
@@ -277,7 +278,8 @@ int co_fn sstable_iter_skip(sstable_iter *it, err_info *err);
 /* A place names an entry of one file: its block's number, and 32 bits for its offset in the block.
  * Places ascend as keys do. */
 uint64_t sstable_iter_place(const sstable_iter *it);
-/* Estimates the bytes before a place, if blocks have about this size. */
+/* Estimates the byte offset of an entry from its place (sstable_iter_place), if blocks have about
+ * block_bytes each. */
 static inline double sstable_place_offset(uint64_t place, uint32_t block_bytes)
 {
     const uint32_t inside = (uint32_t)place;

@@ -25,8 +25,8 @@ uint64_t sstable_filter_memory_bytes(const sstable *t)
     return x && (t->legacy || paged_has_resident_filter(x->content.paged)) ? t->bloom_bytes : 0;
 }
 
-/* An unreadable file wants none. Nor does a corrupt one whose summary would have to be read
- * again. */
+/* Whether to load the file's bloom filter: it is not in memory, and the cache has room for it.
+ * False for an unreadable file, and for a corrupt one whose summary would have to be read again. */
 bool sstable_wants_filter(const sstable *t)
 {
     if (t->legacy || t->bloom_bytes == 0 || sstable_filter_memory_bytes(t) > 0)

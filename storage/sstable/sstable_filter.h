@@ -10,16 +10,17 @@
 #pragma once
 #include "storage/sstable/sstable.h"
 
-/* Whether the file has a filter that is not resident, and the cache has room for it. Reads nothing,
- * and may be called on a coroutine. */
+/* Whether to load the file's bloom filter: it is not in memory, and the cache has room for it.
+ * Reads nothing, and may be called on a coroutine. */
 bool sstable_wants_filter(const sstable *t);
 /* Loads the filters of the next few sections, and first the file's summary if that is not in
  * memory. Returns true if more sections remain. */
 bool co_fn sstable_load_filter_step(sstable *t);
 /* Loads the whole filter, if the cache has room for it. */
 void co_fn sstable_load_filter(sstable *t);
-/* Like sstable_may_contain, for a caller that asks for many keys in order, such as a compaction.
- * The pages that it reads do not displace those of other reads. May be called on a coroutine. */
+/* Whether the file may have the partition, by its bloom filter. It is for a caller that asks for
+ * many keys in order, such as a compaction. The pages that it reads do not displace those of other
+ * reads. May be called on a coroutine. */
 bool co_fn sstable_may_contain_for_scan(sstable *t, bytes partition_prefix);
 /* Returns the subset of `parts` (SSTABLE_HAS_...) that the file may have in this partition. The
  * filter of format 3 knows which partitions have a deletion or a static row. May be called on a

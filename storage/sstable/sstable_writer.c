@@ -79,10 +79,11 @@ static void pause_between_blocks(void *arg)
         flush_output(w, NULL);
 }
 
-/* An LZ4 block is a quarter of the table's chunk length: 4 KiB for Cassandra's default of 16. A
- * point read decompresses one block, so it costs half as much CPU, and the file grows by 2 %. The
- * dense compressors would lose up to 14 %, and get the whole length. Joining a split block takes
- * time for each entry, so blocks of tiny rows end earlier. */
+/* Returns the block size, the page size and the other layout parameters for a new SSTable. An LZ4
+ * block is a quarter of the table's chunk length: 4 KiB for Cassandra's default of 16. A point read
+ * decompresses one block, so it costs half as much CPU, and the file grows by 2 %. The dense
+ * compressors would lose up to 14 %, and get the whole length. Joining a split block takes time for
+ * each entry, so blocks of tiny rows end earlier. */
 static table_layout layout_of(sstable_writer *w, const sstable_write_options *o)
 {
     compression_params p = o->compression;

@@ -72,8 +72,8 @@ typedef struct block_read {
     bool keep;               /* cache the block; a scan's block is evicted first */
     const byte_source *from; /* supplies the file's bytes; NULL: the table's own input */
 } block_read;
-/* Returns NULL if the block is not in the cache; table_place_block and table_read_block then read
- * it. */
+/* Returns a reference to block i from the block cache. Returns NULL if it is not cached;
+ * table_place_block and table_read_block then read it. */
 block *table_cached_block(const table_reader *t, uint32_t i);
 /* Frees the cached blocks of a file that is being deleted, so that a large cache does not fill up
  * with them. A full cache evicts them by itself. */

@@ -1,7 +1,8 @@
 /* vector_scan.c: see vector_scan.h. */
 #include "storage/vector/vector_scan.h"
 
-/* Sets up all but the scan of entries. */
+/* Initializes a vector scan's index and arenas. The caller then opens the underlying scan of
+ * entries. */
 static void init_decoding(vector_scan *v, const vector_index *index)
 {
     *v = (vector_scan){.index = *index};

@@ -115,8 +115,8 @@ typedef struct goal {
     double plain_bytes;
 } goal;
 
-/* Trains a dictionary for the compressor `p`. If the two reach the goal, installs them in the
- * encoder and returns true. */
+/* Trains a dictionary for the compressor `p`. If the two compress to less than the goal `g`,
+ * installs them in the encoder and returns true. */
 static bool try_dictionary(choice *c, const compression_params *p, const trial *best, bool splits,
                            goal g)
 {

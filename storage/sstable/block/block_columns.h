@@ -46,8 +46,8 @@ typedef struct row_shape {
     } values[SPLIT_CELLS_MAX];
 } row_shape;
 
-/* Returns where a key's number ends, or 0 if the key is too short or has no clustering. The number
- * is the 8 bytes before the key's last byte. */
+/* Returns the offset after a key's number, or 0 if the key is too short or has no clustering. The
+ * number is the 8 bytes before the key's last byte, such as a clustering timestamp. */
 static inline size_t block_key_number_end(bytes key)
 {
     return key.n > sizeof(uint64_t) && key_ending_bytes(key) == 1 ? key.n - 1 : 0;
@@ -65,7 +65,9 @@ typedef struct block_splitter {
     vec(uint64_t) sequences[NUMBERS_CELLS + SPLIT_CELLS_MAX];
 } block_splitter;
 
-/* Splits a block that block_builder.h has made, of at most SPLIT_CONTENT_MAX bytes. */
+/* Splits a block into its packed numbers (s->numbers) and the other bytes (s->rest), so that it
+ * compresses better. The block must come from block_builder.h, and have at most SPLIT_CONTENT_MAX
+ * bytes. */
 void block_split(block_splitter *s, bytes content);
 void block_splitter_done(block_splitter *s);
 

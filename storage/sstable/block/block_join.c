@@ -61,7 +61,7 @@ JOIN_STEP void put_checked(join *j, bytes b)
     j->to += b.n;
 }
 
-/* Copies what was read since `from`. */
+/* Appends the input from `from` up to the current read position to the output. */
 JOIN_STEP void put_since(join *j, const uint8_t *from)
 {
     put_checked(j, bytes_of(from, (size_t)(j->in.p - from)));
@@ -77,7 +77,8 @@ JOIN_STEP void put_low_bytes(join *j, uint64_t v, unsigned n)
     j->to += n;
 }
 
-/* Like put_vint, but with few branches on the length, which is unpredictable for timestamps. */
+/* Writes v as a vint at p, and returns the end. Unlike put_vint, it has few branches on the length,
+ * which is unpredictable for timestamps. */
 JOIN_STEP uint8_t *put_difference(uint8_t *p, uint64_t v)
 {
     if (v < 1 << 14) {
@@ -118,7 +119,8 @@ JOIN_STEP unsigned put_changed_bytes(join *j, uint64_t before, uint64_t after)
     return 8 - same_bits / 8;
 }
 
-/* Returns where the current key has its number, or NULL. */
+/* Returns the address of the 8-byte number near the end of the current key (block_key_number_end).
+ * If the key has none, sets in.bad and returns NULL. */
 JOIN_STEP uint8_t *find_key_number(join *j)
 {
     const buf *key = &j->tables->key;
@@ -178,7 +180,8 @@ JOIN_STEP void join_cell(join *j, struct shape_value v, bool has_length)
     put_since(j, from);
 }
 
-/* Returns the width and the sequence of the column with this id, or zeros if it has no numbers. */
+/* Returns the byte width of a column's values, and the index of its array of decoded numbers.
+ * Returns zeros if the column with this id is not stored as numbers. */
 static struct shape_value find_column(const join_tables *t, uint32_t id)
 {
     for (size_t at = 0, i = 0; at < t->columns.n; at += COLUMN_BYTES, i++)
@@ -270,14 +273,16 @@ JOIN_STEP void join_entry(join *j, unsigned form)
         join_packed_row(j, packing, form & ENTRY_SPLIT);
 }
 
-/* Whether entries of this form consist of numbers alone, as the rows of most time series do. */
+/* Whether entries with these ENTRY_ flags consist of numbers alone, as the rows of most time series
+ * do. */
 JOIN_STEP bool is_series(const join *j, unsigned form)
 {
     const unsigned mode = form - (ENTRY_KEY_NUMBER | ENTRY_SPLIT) - 1;
     return mode <= EXPIRY_FOLLOWS && j->tables->numbers_in_shape == j->tables->shape.n;
 }
 
-/* Returns the next n numbers of a sequence, or NULL. */
+/* Consumes and returns the next n values of the i-th array of decoded numbers. If it has fewer,
+ * sets in.bad and returns NULL. */
 JOIN_STEP const uint64_t *take_numbers(join *j, unsigned i, size_t n)
 {
     sequence *s = &j->tables->sequences[i];
@@ -285,7 +290,8 @@ JOIN_STEP const uint64_t *take_numbers(join *j, unsigned i, size_t n)
     return j->in.bad ? NULL : (s->next += n) - n;
 }
 
-/* Like join_entry for n entries that pass is_series, in a third of the time. */
+/* Restores n consecutive block entries that consist of numbers alone (is_series), and writes them
+ * to the output. It takes a third of the time of join_entry. */
 JOIN_STEP void join_series(join *j, unsigned form, size_t n)
 {
     const row_shape *shape = &j->tables->shape;
@@ -326,8 +332,9 @@ static void put_le32(uint8_t *p, size_t v)
     put_be32(p, __builtin_bswap32((uint32_t)v));
 }
 
-/* Writes all entries, and then the offsets of the runs. The offsets come last because an entry may
- * write past its end. */
+/* Restores a block's content from its split form: writes all entries, and then the offsets of those
+ * with whole keys. Returns false if the input is malformed. The offsets come last because an entry
+ * may write past its end. */
 static bool join_entries(join_tables *t, bytes forms, reader in, buf *content)
 {
     const size_t runs = count_runs(forms), length = content->n;
@@ -357,7 +364,9 @@ static bool join_entries(join_tables *t, bytes forms, reader in, buf *content)
     return !j.in.bad && j.to == j.end && rd_left(&j.in) == 0;
 }
 
-/* Decodes all sequences into `values`, which has room for twice `total`. */
+/* Decodes a block's `total` packed numbers into `values`, which has room for twice as many. Points
+ * t->sequences at their arrays: key differences, timestamps, and one for each numeric column.
+ * Returns false if the input is malformed. */
 static bool take_sequences(join_tables *t, reader *r, uint64_t *values, size_t total)
 {
     for (size_t i = 0; i < NUMBERS_CELLS + t->columns.n / COLUMN_BYTES; i++) {

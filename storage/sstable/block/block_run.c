@@ -161,7 +161,8 @@ static int co_fn plan_run(run_reader *q, size_t max_bytes)
     return 0;
 }
 
-/* Starts the device reads for this run, and for the next run while this one is sent. */
+/* Prefetches the batch of blocks q->run from the disk, and the bytes after it, so that the next
+ * batch arrives while this one is sent. */
 static void co_fn prefetch_after(const run_reader *q)
 {
     const uint64_t ahead = roundup(q->run.offset + q->run.data.n + PREFETCH_BYTES, PREFETCH_BYTES);

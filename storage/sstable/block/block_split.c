@@ -85,7 +85,8 @@ static void put_vbytes(split *x, bytes b)
     x->to = put_bytes(put_vint(x->to, b.n), b);
 }
 
-/* Splits off an entry's key. Returns the ENTRY_ flags that describe it. */
+/* Reads the next entry's key, and stores it in the split block: as a difference from the previous
+ * key, without its computable token, or unchanged. Returns the ENTRY_ flags that describe it. */
 static unsigned split_key(split *x, unsigned bits, bool begins_run)
 {
     block_splitter *s = x->splitter;
@@ -141,7 +142,8 @@ static unsigned find_column(block_splitter *s, uint32_t id, bytes value, unsigne
     return s->n_columns++;
 }
 
-/* Sets the shape from the pattern. Returns false if the pattern cannot be split. */
+/* Sets x->shape, the size of each value and whether it is a number, from the pattern row, whose
+ * layout the following rows share. Returns false if the numbers cannot be split off such rows. */
 static bool learn_shape(split *x)
 {
     const row_pattern *p = &x->pattern;

@@ -27,7 +27,8 @@ void dictionary_samples_done(dictionary_samples *s)
     vec_done(&s->sizes);
 }
 
-/* Segments of 400 bytes, chosen by their frequent 8-byte strings, suit logs, text and JSON. */
+/* Trains a compression dictionary on the samples, and appends it to `out`. Segments of 400 bytes,
+ * chosen by their frequent 8-byte strings, suit logs, text and JSON. */
 bool dictionary_train(const dictionary_samples *s, size_t max_bytes, int level, buf *out)
 {
     const ZDICT_fastCover_params_t params = {

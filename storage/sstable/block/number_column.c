@@ -50,8 +50,9 @@ static size_t vint_bytes(const uint64_t *v, size_t n)
     return sum;
 }
 
-/* Returns a group's first byte: its bit width, or GROUP_VINTS. Vints are shorter if a few numbers
- * are much larger than the rest. */
+/* Chooses the shorter encoding for a group of n numbers, and sets *ret_bytes to its size. Returns
+ * the group's first byte: its bit width, or GROUP_VINTS. Vints are shorter if a few numbers are
+ * much larger than the rest. */
 static unsigned choose_width(const uint64_t *v, size_t n, size_t *ret_bytes)
 {
     unsigned bits = bits_of(bitwise_or(v, n));
@@ -174,8 +175,8 @@ static uint64_t usual_step(const uint64_t *v, size_t n)
     return (uint64_t)MAX(MIN(a, b), MIN(MAX(a, b), c));
 }
 
-/* Whether differences are shorter than offsets, judged by one group from each half of the
- * numbers. */
+/* Whether the numbers pack shorter as differences between neighbours than as offsets from a base.
+ * It judges by one group from each half of the numbers. */
 static bool prefers_differences(const uint64_t *v, size_t n, uint64_t step)
 {
     size_t offsets = 0, differences = 1, one;
