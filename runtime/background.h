@@ -36,8 +36,8 @@ bool co_fn background_sleep(background *b, int64_t deadline);
 bool co_fn background_sleep_us(background *b, int64_t us);
 /* The same, but `wake` also ends the sleep. The stop signals that event. */
 bool co_fn background_wait_for(background *b, co_event *wake, int64_t deadline);
-/* Waits for a condition as env_await_change does, but also returns false once the stop has begun.
- */
+/* Waits until the caller's condition may have changed, and returns true (see env_await_change).
+ * Returns false if the deadline has already passed, or once `b` has begun to stop. */
 bool co_fn background_await(background *b, int64_t deadline);
 
 static inline bool background_is_stopping(const background *b)

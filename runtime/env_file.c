@@ -37,8 +37,8 @@ int file_append(file *f, const void *p, size_t n, err_info *err)
     return f->env->ops->file_append(f, p, n, err);
 }
 
-/* A long read is prefetched first, because without read-ahead the kernel would fetch it piece by
- * piece. */
+/* Reads exactly n bytes at the offset. A long read is prefetched first, because without read-ahead
+ * the kernel would fetch it piece by piece. */
 int file_pread(file *f, void *p, size_t n, uint64_t offset, err_info *err)
 {
     for (size_t at = 0; n > SHORT_READ_BYTES && at < n; at += PREFETCH_BYTES_MAX)
@@ -51,7 +51,8 @@ void file_own_read_ahead(file *f)
     f->prefetch_max = f->env->ops->file_own_read_ahead(f);
 }
 
-/* Long ranges are cut at fixed offsets, so calls that overlap cause no extra device reads. */
+/* Asks the kernel to read these bytes into its page cache, without waiting. Long ranges are cut at
+ * fixed offsets, so calls that overlap cause no extra device reads. */
 void file_prefetch(file *f, uint64_t offset, size_t n)
 {
     enum { PAGE_BYTES = 4096 }; /* the kernel extends a range to whole pages */

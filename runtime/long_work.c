@@ -29,8 +29,8 @@ static bool has_work(const level_work *l)
     return !list_empty(&l->waiting);
 }
 
-/* Returns a list for a new level: an unused one, or else the empty one that has been idle longest.
- * Returns NULL if all have work. */
+/* Returns a run queue for a new service level: an unused one, or else the empty one that has been
+ * idle longest. Returns NULL if all have work. */
 static level_work *spare_list(long_work *w)
 {
     if (w->n_lists < LONG_WORK_LISTS)
@@ -42,9 +42,9 @@ static level_work *spare_list(long_work *w)
     return oldest;
 }
 
-/* Returns the list of an account's level. A level gets a list with its first work, so a replica
- * need not know the level in advance, nor learn that it was dropped. If all lists are in use, the
- * work joins the default level. */
+/* Returns the run queue of an account's service level. A level gets a queue with its first work, so
+ * a replica need not know the level in advance, nor learn that it was dropped. If all queues are in
+ * use, the work joins the default level. */
 static level_work *list_of(long_work *w, const memory_account *a)
 {
     if (!a || !a->share.level)
@@ -67,8 +67,8 @@ static bool is_urgent(const memory_account *a, int64_t now_ns)
     return a && a->share.level && !account_slowed_for_us(a, now_ns / 1000);
 }
 
-/* The level takes the shares of its latest work, so the scheduler need not be told when they
- * change. */
+/* Appends a coroutine to the run queue of its service level, or to the urgent queue. The level
+ * takes the shares of its latest work, so the scheduler need not be told when they change. */
 void long_work_push(long_work *w, co *c, const memory_account *a, int64_t now_ns)
 {
     level_work *l = list_of(w, a);
@@ -80,8 +80,9 @@ void long_work_push(long_work *w, co *c, const memory_account *a, int64_t now_ns
     w->n_waiting++;
 }
 
-/* Moves waiting work to the urgent list if it has become urgent: by its age, or because another
- * task of its request has taken a lock or the reserve. */
+/* Moves queued coroutines to the urgent queue if their service level may no longer slow them: by
+ * their age, or because another task of their request has taken a lock or the memory budget's
+ * reserve. */
 static void promote_urgent_work(long_work *w, int64_t now_ns)
 {
     w->review_ns = now_ns + REVIEW_NS;
@@ -103,7 +104,8 @@ static bool is_awaited(const level_work *l, int64_t now_ns)
     return !has_work(l) && now_ns < l->awaited_until_ns;
 }
 
-/* Whether a level is ahead of an awaited one that has more shares. */
+/* Whether service level l must wait for a level with more shares, which has had less time per share
+ * and is expected to have work again soon (is_awaited). */
 static bool is_held_back(const long_work *w, const level_work *l, int64_t now_ns)
 {
     for (const level_work *other = w->lists; other < w->lists + w->n_lists; other++)
@@ -112,7 +114,8 @@ static bool is_held_back(const long_work *w, const level_work *l, int64_t now_ns
     return false;
 }
 
-/* Returns the list that has had the least time per share, among those that may run, or NULL. */
+/* Returns the run queue of the service level that has had the least time per share, among those
+ * that may run, or NULL. */
 static level_work *choose_level(long_work *w, int64_t now_ns)
 {
     level_work *best = NULL;
@@ -122,8 +125,8 @@ static level_work *choose_level(long_work *w, int64_t now_ns)
     return best;
 }
 
-/* Makes all leads relative to the chosen level, which may be NULL, and counts the delays of the
- * other levels. */
+/* Updates all service levels after one was chosen to run (NULL: none). Makes their weighted run
+ * times (lead_ns) relative to the chosen level's, and counts the delays of the other levels. */
 static void note_choice(long_work *w, const level_work *chosen, int64_t now_ns)
 {
     const int64_t base_ns = chosen ? chosen->lead_ns : 0;
@@ -151,7 +154,9 @@ bool long_work_take(long_work *w, int64_t now_ns, long_turn *ret)
     return true;
 }
 
-/* The node's own work is not awaited, and neither is urgent work. */
+/* Adds a coroutine's run time to its service level, and extends the time for which the scheduler
+ * expects (awaits) more work of that level. The node's own work is not awaited, and neither is
+ * urgent work. */
 void long_work_charge(const long_work *w, const long_turn *t, int64_t now_ns)
 {
     level_work *l = t->from;

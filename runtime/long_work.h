@@ -51,19 +51,25 @@ typedef struct long_turn {
     int64_t began_ns;
 } long_turn;
 
-/* Makes all lists empty. Any coroutines in them are forgotten. */
+/* Initializes the run queues of coroutines that have yielded, one for each service level. Any
+ * coroutines in them are forgotten. */
 void long_work_init(long_work *w);
-/* Adds a coroutine that is about to suspend. `a` is its account, or NULL. */
+/* Queues a coroutine that is about to yield, so that it resumes in its service level's turn. `a` is
+ * its request's account, or NULL. */
 void long_work_push(long_work *w, co *c, const memory_account *a, int64_t now_ns);
-/* Removes the coroutine that should run next, and describes it in *ret. Returns false if there is
- * none, or if all must wait for an awaited level. */
+/* Dequeues the coroutine that should run next, and describes it in *ret. Returns false if there is
+ * none, or if all must wait for an awaited service level: one that has just run, and is expected to
+ * have more work. */
 bool long_work_take(long_work *w, int64_t now_ns, long_turn *ret);
-/* Charges a turn's time to its level. Call it when the turn's coroutine has suspended or ended. */
+/* Charges the time of one run of a coroutine to its service level. Call it when the coroutine has
+ * suspended or ended. */
 void long_work_charge(const long_work *w, const long_turn *t, int64_t now_ns);
-/* Returns the earliest time at which an awaited level stops holding the others back. */
+/* Returns the earliest time at which the scheduler stops holding other service levels back for an
+ * awaited one, which has just run and is expected to have more work. */
 int64_t long_work_awaited_until_ns(const long_work *w, int64_t now_ns);
 
-/* Whether a request with this account competes with other levels, or may do so. */
+/* Whether a request with this account may compete with other service levels for CPU time: it has a
+ * level, or a level was active recently. */
 static inline bool long_work_is_divided(const long_work *w, const memory_account *a, int64_t now_ns)
 {
     return a && (a->share.level || now_ns < w->divided_until_ns);
@@ -73,7 +79,8 @@ static inline bool long_work_is_divided(const long_work *w, const memory_account
 typedef struct long_work_times {
     uint64_t ran_ns, delayed_ns;
 } long_work_times;
-/* Adds the times of this level to *sum. */
+/* Adds to *sum how long a service level's work has run, and has waited for other levels. */
 void long_work_add_times(const long_work *w, uint32_t level, long_work_times *sum);
-/* Like long_work_add_times, for the scheduler of a worker. */
+/* Adds to *sum how long a service level's work has run on worker e, and has waited there for other
+ * levels. */
 void env_add_long_work_times(const struct env *e, uint32_t level, long_work_times *sum);

@@ -34,7 +34,8 @@ static void wake_all(void *arg)
     memory_line_wake(arg);
 }
 
-/* It triggers a retry at once, because the budget may have changed since the waiter's last try. */
+/* Appends a waiter to this worker's queue of requests that wait for memory. It triggers a retry at
+ * once, because the budget may have changed since the waiter's last try. */
 void memory_line_join(env *e, memory_budget *b, memory_waiter *w)
 {
     b->wake_arg = e;

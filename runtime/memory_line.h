@@ -18,8 +18,8 @@ typedef struct memory_waiter {
     int64_t excused_us, excused_since_us;
 } memory_waiter;
 
-/* Appends a waiter to this worker's queue. The budget wakes the queue only while it counts a waiter
- * (account_count_waiter). */
+/* Appends a waiter to this worker's queue of requests that wait for memory. The budget wakes the
+ * queue only while it counts a waiter (account_count_waiter). */
 void memory_line_join(env *e, memory_budget *b, memory_waiter *w);
 void memory_line_leave(env *e, memory_waiter *w);
 /* Lets the waiters of all workers try again. Call it when a limit other than a memory budget has

@@ -40,7 +40,8 @@ int64_t request_wait_deadline(const request *rq)
     return MIN(rq->deadline, env_mono_us(rq->env) + left_us);
 }
 
-/* The excused time is limited, unless the request's own client has unread answers. */
+/* Excludes a wait of `us` from a read's timeout, and returns the time so excused. The excused time
+ * is limited, unless the request's own client has unread answers. */
 int64_t request_excuse_wait(const request *rq, int64_t us)
 {
     memory_account *a = rq->account;
@@ -66,15 +67,18 @@ void request_end_wait(const request *rq, int64_t mark_us)
         w->limit.waited_us = waited_us;
 }
 
-/* Returns the latest time until which a request with a deadline may be slowed. The deadline covers
- * all its reads, so the quarter counts from the request's start. */
+/* Returns the latest time until which its service level may slow a request with a deadline: after a
+ * quarter of the time to that deadline. The deadline covers all its reads, so the quarter counts
+ * from the request's start. */
 static int64_t last_slowed_us(const request *rq)
 {
     const int64_t began_us = rq->account->share.began_us;
     return began_us + (rq->deadline - began_us) / SLOWED_PART;
 }
 
-/* Without a deadline, all reads share one quarter, because the driver's timeout covers them all. */
+/* Sets until when the service level may slow the request: for a quarter of its timeout, less what
+ * it has waited. Without a deadline, all reads share one quarter, because the driver's timeout
+ * covers them all. */
 void request_begin_slowing(const request *rq)
 {
     const request_limit *l = &rq->work->limit;
@@ -94,9 +98,10 @@ typedef struct reservation {
     co_event ended;
 } reservation;
 
-/* Tries a waiting reservation again, and returns whether it has ended. A read that has begun
- * overdraws the budget instead of waiting for slow clients. If even that fails, the local replica's
- * part of a read ends, because its coordinator's deadline is fixed. The whole read then waits. */
+/* Tries again to reserve memory for a waiting request, and returns whether its wait has ended. A
+ * read that has begun overdraws the budget instead of waiting for slow clients. If even that fails,
+ * the local replica's part of a read ends, because its coordinator's deadline is fixed. The whole
+ * read then waits. */
 static bool retry_reservation(memory_waiter *w)
 {
     reservation *r = container_of(w, reservation, waiter);
@@ -156,8 +161,9 @@ static int co_fn wait_for_memory(const request *rq, size_t n)
                             "(request_memory_budget): retry later");
 }
 
-/* Reserves n bytes that the account has refused, by lifting its cap or by waiting. A capped replica
- * read fails instead. */
+/* Reserves n bytes that the memory account has refused, by lifting the account's cap or by waiting.
+ * A replica read with a cap fails with ERR_NEEDS_MEMORY instead, because it needs admission as a
+ * large read. */
 static int co_fn reserve_slowly(const request *rq, size_t n)
 {
     if (rq->account->cap && rq->is_replica_read)

@@ -170,8 +170,8 @@ static inline int64_t request_clock_us(const request *rq)
  * no work. Call it after a request has lacked memory that unsent answers held
  * (account_awaits_readers). Returns the time excused, which is 0 for a write. */
 int64_t request_excuse_wait(const request *rq, int64_t us);
-/* Call request_begin_wait before a wait, and pass its result to request_end_wait afterwards. The
- * wait then counts as a delay, and against the timeout of a client's read. Waits that overlap count
+/* Begins to time a wait of the request. Pass the result to request_end_wait afterwards. The wait
+ * then counts as a delay, and against the timeout of a client's read. Waits that overlap count
  * once. */
 static inline int64_t request_begin_wait(const request *rq)
 {

@@ -76,7 +76,8 @@ void sched_run(sched *s);
 void sched_run_long_work(sched *s, env *e);
 /* Whether a long computation has to yield now. */
 bool sched_slice_is_over(sched *s, bool hurried, int64_t now_ns);
-/* Adds the running coroutine to the long work. It must then suspend. */
+/* Queues the running coroutine among the long computations that have yielded (long_work.h). It must
+ * then suspend. */
 void sched_add_long_work(sched *s, co *self, int64_t now_ns);
 /* Somebody could run at once. */
 bool sched_busy(const sched *s);

@@ -47,14 +47,16 @@ static inline void ticket_enqueue(ticket_queue *q, ticket *t)
     list_push(&q->waiting, &t->link);
 }
 
-/* Adds a ticket, which must be in no list, to the running ones. */
+/* Records that a request is admitted now: adds its ticket, which must be in no list, to the running
+ * ones. */
 static inline void ticket_begin(ticket_queue *q, ticket *t, int64_t now_us)
 {
     t->began_us = now_us;
     list_push(&q->running, &t->link);
 }
 
-/* Returns the time from which the oldest running ticket counts as stuck, or NO_DEADLINE. */
+/* Returns the time from which the oldest running request counts as stuck, because it takes far
+ * longer than usual. Returns NO_DEADLINE if none is running. */
 static inline int64_t ticket_stuck_at_us(const ticket_queue *q)
 {
     const ticket *oldest = ticket_first(&q->running);

@@ -21,5 +21,6 @@ uint64_t rare_path_hits(const rare_path *p);
 /* Call rare_paths_count before either of these. */
 void surprises_start(uint64_t seed);
 void surprises_stop(void);
-/* Calls fn whenever a surprise happens, on the stack of the surprised code. It must not suspend. */
+/* Registers fn to be called whenever the simulator forces a rare path (a SURPRISE), on the stack of
+ * the code that takes it. fn must not suspend. */
 void surprises_watch(void (*fn)(void *arg, const rare_path *p), void *arg);

@@ -302,8 +302,9 @@ static bytes certified_uri(tls_session *s, const char *prefix, arena *a)
     return found;
 }
 
-/* A subject with several common names gives an empty result, because the issuer may have checked
- * only one of them. */
+/* Returns the common name of the peer's verified certificate, or null if there is no such
+ * certificate. A subject with several common names gives an empty result, because the issuer may
+ * have checked only one of them. */
 static bytes certified_name(tls_session *s, arena *a)
 {
     X509 *c = SSL_get0_peer_certificate(s->ssl);

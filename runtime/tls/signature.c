@@ -39,7 +39,7 @@ static EVP_PKEY *import_rsa(const public_key *k)
     return key;
 }
 
-/* OpenSSL checks that the point is on the curve. */
+/* Converts a P-256 public key to an OpenSSL key. OpenSSL checks that the point is on the curve. */
 static EVP_PKEY *import_p256(const public_key *k)
 {
     OSSL_PARAM params[] = {

@@ -204,8 +204,10 @@ static size_t request_max_of(dev_t device)
     return (size_t)strtoul(text, NULL, 10) << 10;
 }
 
-/* A file system that refuses RWF_NOWAIT may also wait in posix_fadvise, so it keeps its read-ahead.
- * The kernel silently cuts advice down to the device's largest request. */
+/* Turns the kernel's read-ahead off for the file. Returns the most bytes that one prefetch may ask
+ * for, or 0 if read-ahead stays on. A file system that refuses RWF_NOWAIT may also wait in
+ * posix_fadvise, so it keeps its read-ahead. The kernel silently cuts advice down to the device's
+ * largest request. */
 size_t posix_own_read_ahead(file *f)
 {
     struct stat st;
@@ -218,7 +220,8 @@ size_t posix_own_read_ahead(file *f)
     return most ? most : USUAL_REQUEST_BYTES;
 }
 
-/* Unlike a read with RWF_NOWAIT, this copies nothing, and works if read_ahead_kb is 0. */
+/* Asks the kernel to read these bytes into its page cache. Unlike a read with RWF_NOWAIT, this
+ * copies nothing, and works if read_ahead_kb is 0. */
 void posix_prefetch(file *f, uint64_t offset, size_t n)
 {
     posix_fadvise(fd_of(f), (off_t)offset, (off_t)n, POSIX_FADV_WILLNEED);

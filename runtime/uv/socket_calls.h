@@ -17,7 +17,8 @@ static inline ssize_t socket_receive(int fd, void *to, size_t n)
                                   : syscall(SYS_recvfrom, fd, to, n, 0, NULL, NULL);
 }
 
-/* A closed connection gives EPIPE, and no signal. */
+/* Sends bytes on a socket, and returns what send() would. A closed connection gives EPIPE, and no
+ * signal. */
 static inline ssize_t socket_send(int fd, const void *from, size_t n)
 {
     return WITH_ASAN || WITH_TSAN ? send(fd, from, n, MSG_NOSIGNAL)

@@ -77,8 +77,9 @@ static bool has_valid_own_certificate(const certificate_list *all, env *e)
            all->at->expires_s > env_now_us(e) / 1000000;
 }
 
-/* An expired certificate does not replace a valid one, because no verifying client could connect to
- * undo that. Reloads do not overlap. */
+/* Reloads the keys and certificates from their files, for future connections. An expired
+ * certificate does not replace a valid one, because no verifying client could connect to undo that.
+ * Reloads do not overlap. */
 int uv_tls_reload(tls *base, err_info *err)
 {
     uv_tls *t = (uv_tls *)base;

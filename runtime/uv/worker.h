@@ -124,7 +124,7 @@ void uv_stream_shut(stream *s);
 void uv_stream_close(stream *s);
 /* move.c */
 bool uv_stream_move(stream *s, env *to, void (*on_accept)(void *arg, stream *s), void *arg);
-/* preamble.c */
+/* Reads exactly n bytes from the socket, and leaves all further bytes there. See preamble.c. */
 int uv_stream_read_preamble(stream *s, uint8_t *to, size_t n, int64_t deadline);
 
 /* tls.c */
