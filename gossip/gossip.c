@@ -382,9 +382,9 @@ static void remember_own_address(gossip *g, const gossip_body *table, arena *a)
             gossip_remember_self(g, &table->nodes[i]);
 }
 
-/* Looks for this node's address in an ACK that holds a whole table: one that arrives while the node
- * has no peers, or from another ring. Returns false if the table has another token owner at that
- * address. */
+/* Checks that no other token owner has this node's address. Reports the conflict and returns false
+ * if one has. The ACK holds a whole table of members: it has arrived while the node has no peers,
+ * or from another ring. */
 static bool check_first_ack(gossip *g, const char *from, const gossip_body *ack, gossip_output *out)
 {
     if (!g->shadowing || !member_value(g->self, STATE_NAME).n) /* else it may have to restart */

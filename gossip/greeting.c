@@ -40,7 +40,8 @@ static void log_refusal(void *arg)
     free(f);
 }
 
-/* Worker 0 logs the refusals of all workers, and suppresses repeated ones. */
+/* Counts a refused internode connection, and has worker 0 log `text`. Worker 0 suppresses repeated
+ * warnings. */
 static void warn_once(incoming *c, int what, const char *text)
 {
     refusal *f = xzalloc(sizeof *f);

@@ -235,8 +235,8 @@ static bool is_crowded(const lane *l, task_kind kind)
     return m->memory && n * ACCOUNT_ALLOWANCE * l->env->workers >= 2 * m->memory->shared_max;
 }
 
-/* Whether another request of this kind may start. If not, the connection has a running one, whose
- * end will wake the backlog. */
+/* Whether the connection may start another request of b's kind, a read or a write. If not, the
+ * connection has a running one, whose end will wake the backlog. */
 static bool can_start(const parked_requests *b)
 {
     const incoming *c = b->of;
@@ -330,8 +330,8 @@ static bool can_unpark(const backlog *frames, const backlog_entry *first)
     return b->of->gone || can_start(b);
 }
 
-/* Decodes a parked frame, and shortens its timeout by its wait. Returns false if no time is
- * left. */
+/* Decodes the frame of a queued request, and shortens its timeout by its wait. Returns false if no
+ * time is left. */
 static bool decode_parked(const backlog_entry *e, int64_t now_us, internode_frame *ret)
 {
     size_t size;
@@ -345,8 +345,8 @@ static bool decode_parked(const backlog_entry *e, int64_t now_us, internode_fram
     return left_ms > 0;
 }
 
-/* Starts a parked request once the peer has read most replies. Drops one that is past its deadline:
- * the coordinator has given up the read, or has stored a hint for the write. */
+/* Starts the first queued (parked) request, once the peer has read most replies. Drops one that is
+ * past its deadline: the coordinator has given up the read, or has stored a hint for the write. */
 static void co_fn unpark(backlog *frames, const backlog_entry *first)
 {
     const parked_requests *b = container_of(frames, parked_requests, frames);
@@ -374,9 +374,9 @@ static bool can_park(const parked_requests *b)
     return !b->frames.n || *b->lane_bytes < b->of->lane->m->queue_bytes;
 }
 
-/* Waits until another request can be parked, as long as the parked ones start without much delay;
- * later requests meanwhile wait in the socket. Otherwise it returns, and they are refused. The
- * coordinator then sends them again, asks another replica or stores hints. */
+/* Waits until the queue of parked (not yet started) requests has room for another, as long as they
+ * start without much delay; later requests meanwhile wait in the socket. Otherwise it returns, and
+ * they are refused. The coordinator then sends them again, asks another replica or stores hints. */
 static void co_fn await_parking_space(parked_requests *b)
 {
     env *e = b->of->lane->env;
@@ -388,7 +388,8 @@ static void co_fn await_parking_space(parked_requests *b)
     }
 }
 
-/* Starts, parks or refuses a request. */
+/* Starts a peer's request. If too many reads or writes are running, queues (parks) it, or refuses
+ * it if the queue is full. */
 static int take_request(incoming *c, const internode_frame *f, bytes encoded, err_info *e)
 {
     const task_kind kind = kind_of(f);

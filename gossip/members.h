@@ -122,9 +122,12 @@ bool members_may_displace(const gossip *g, const gossip_node *holder);
 /* ---- other_rings.c ---- */
 ring_identity identity_of_own_ring(const gossip *g, arena *a);
 bool identity_has_owners(const gossip *g);
-/* Whether to believe a sender that belongs to the ring `theirs`. */
+/* Whether to accept gossip from a sender that belongs to the ring `theirs`. True if the two rings
+ * have a token owner in common, if either has no owner, or if neither has a history (a change of
+ * the schema, the ring or a role). */
 bool identity_compare(const gossip *g, const ring_identity *theirs);
-/* Adopts the history of `theirs` if that is this node's ring. Call it after the sender's nodes are
+/* Records that this node's ring has a history (a change of the schema, the ring or a role) if the
+ * sender's has one, and the two have a token owner in common. Call it after the sender's nodes are
  * known, because until then a new node has no token owner in common with it. */
 void identity_share_history(gossip *g, const ring_identity *theirs);
 /* Whether the operator lets this node merge with another ring. */

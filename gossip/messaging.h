@@ -103,7 +103,7 @@ void co_fn messaging_stop(messaging *m);
 /* Whether that stop has reached this worker, so that waiting for a peer is in vain. NULL is fine.
  */
 bool messaging_is_stopped(messaging *m, env *e);
-/* Sleeps until the deadline, or until that stop reaches this worker. */
+/* Sleeps until the deadline, or until messaging stops on this worker. */
 void co_fn messaging_sleep_until(messaging *m, env *e, int64_t deadline);
 
 /* ---- asking others ---- */

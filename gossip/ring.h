@@ -150,7 +150,8 @@ const char *ring_describe_change(const ring *r, const transition *t, unsigned i,
 bool ring_has_dc(const ring *r, const char *dc); /* of any node, also a joining one */
 const bytes *ring_common_token(const endpoint *a, const endpoint *b); /* NULL: there is none */
 
-/* Whether member i runs this release or a later one. Every release gate ends here. */
+/* Whether member i runs this release or a later one. Every check of a member's release uses this
+ * function. */
 bool ring_member_runs(const ring *r, unsigned i, release_number release);
 /* A member, also one that is down or joining, that runs a release before `release`. NULL: none. */
 const endpoint *ring_find_earlier(const ring *r, release_number release);
