@@ -34,7 +34,7 @@ typedef struct index_matcher {
  * lacks the index of one of the clauses. */
 bool index_matcher_init(index_matcher *m, const table *t, const index_clause *first, int64_t now_s,
                         arena *a);
-/* Whether a live row matches a clause that names rows. */
+/* Whether a live row matches one of the clauses on a regular or clustering column. */
 bool index_matcher_has_row(const index_matcher *m, bytes key, const row *r, arena *a);
-/* Whether a partition matches a clause that names partitions. */
+/* Whether a partition matches one of the clauses on a static column or a partition key column. */
 bool index_matcher_has_partition(const index_matcher *m, const partition *p, arena *a);

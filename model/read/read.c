@@ -87,7 +87,8 @@ static bool has_unions(const index_clause *first)
     return false;
 }
 
-/* With unions, a byte after each clause says whether an alternative follows. */
+/* Encodes a read's index clauses, each with its alternatives (OR). With unions, a byte after each
+ * clause says whether an alternative follows. */
 static void put_clauses(buf *out, const index_clause *first, bool with_unions)
 {
     for (const index_clause *q = first; q; q = q->next) {

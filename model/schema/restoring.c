@@ -14,7 +14,8 @@ void restoring_write_mark(row_builder *b, const uuid *id, const char *command)
     row_builder_set_column(b, &(column){.id = MARK_COLUMN}, buf_finish(&value, b->arena));
 }
 
-/* Concurrent changes can mix the rows of two tables with one name, so the cell names its table. */
+/* Reads the command of a table's unfinished restore, if any, from its schema row. Concurrent
+ * changes can mix the rows of two tables with one name, so the cell names its table. */
 restore_mark restoring_read_mark(const schema_row *r, const uuid *id)
 {
     const cell *x = row_find(r->row, MARK_COLUMN);
@@ -25,7 +26,8 @@ restore_mark restoring_read_mark(const schema_row *r, const uuid *id)
     return (restore_mark){command.n ? arena_str(r->arena, command) : NULL, x->timestamp};
 }
 
-/* It empties the cell instead of deleting it, because a tombstone could be purged before every node
+/* Appends the schema change that clears a table's restore mark, and so opens it to clients. It
+ * empties the cell instead of deleting it, because a tombstone could be purged before every node
  * has seen it. It also writes the id, without which a change counts as a DROP. */
 void restoring_open(const schema_edit *e, const table *t)
 {
@@ -52,8 +54,8 @@ bool restoring_is_closed(const schema *s, const table *t)
     return base && base->restore.command;
 }
 
-/* The restore's leader may have died at any moment, so the message covers both a running and an
- * interrupted restore. */
+/* Fails with ERR_INVALID if the table's restore has not finished. The restore's leader may have
+ * died at any moment, so the message covers both a running and an interrupted restore. */
 int restoring_check(const schema *s, const table *t, err_info *err)
 {
     if (!restoring_is_closed(s, t))

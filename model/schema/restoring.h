@@ -9,18 +9,22 @@
 #pragma once
 #include "model/schema/schema.h"
 
-/* Whether t is closed. A materialized view and a CDC log are closed with their base table. */
+/* Whether t is closed to clients, because a restore has created it and has not loaded all its rows
+ * yet. A materialized view and a CDC log are closed with their base table. */
 bool restoring_is_closed(const schema *s, const table *t);
-/* Fails with ERR_INVALID if t is closed. Call it for each client's request. */
+/* Fails with ERR_INVALID if t is closed to clients because its restore has not finished. Call it
+ * for each client's request. */
 int restoring_check(const schema *s, const table *t, err_info *err);
-/* Appends the change that opens a base table. It ignores e->timestamp: every node writes the same
- * cells, which any DROP of the table deletes. */
+/* Appends the schema change that opens a restored base table to clients. It ignores e->timestamp:
+ * every node writes the same cells, which any DROP of the table deletes. */
 void restoring_open(const schema_edit *e, const table *t);
 
 /* ---- within model/schema/ ---- */
 
 struct schema_row;
-/* Reads the mark from the row of the table with this id. */
+/* Reads a table's restore mark from its row of system_schema.tables: the command of its unfinished
+ * restore, or NULL, and the mark's timestamp. */
 restore_mark restoring_read_mark(const struct schema_row *r, const uuid *id);
-/* Adds the mark to a row of system_schema.tables. An empty command opens the table. */
+/* Adds the restore mark to a row of system_schema.tables. It holds the restore's command, and
+ * closes the table to clients. An empty command opens the table. */
 void restoring_write_mark(row_builder *b, const uuid *id, const char *command);

@@ -340,8 +340,8 @@ static inline bool column_is_hidden(const table *t, const column *c)
         return c->kind == COLUMN_CLUSTERING || c->kind == COLUMN_REGULAR;
     return table_is_compact(t) && c->kind == COLUMN_REGULAR && c->type->kind == TYPE_EMPTY;
 }
-/* The release that added a replicated system table. RELEASE_UNKNOWN, which precedes all releases,
- * if the previous one has the table too. */
+/* Returns the release that added a replicated system table. Returns RELEASE_UNKNOWN, which precedes
+ * all releases, if the previous release has the table too. */
 release_number table_first_release(const table *t);
 /* NULL: none, or t is NULL. */
 const index_def *table_index(const table *t, const char *name);

@@ -313,8 +313,8 @@ static void delete_name(merging *m, const char *keyspace, const char *name)
     schema_drop_table(e->schema, &t, e->timestamp - 1, e->now_s, m->arena, e->out);
 }
 
-/* Returns the restore command of a merged table. The table stays closed, unless either node has
- * seen it open. */
+/* Returns the command of a merged table's unfinished restore, or NULL. The table stays closed to
+ * clients, unless either node has seen it open. */
 static const char *restore_command_of(const merged_table *t)
 {
     return !t->older || t->older->restore.command ? t->newer->restore.command : NULL;

@@ -149,7 +149,7 @@ static const struct compressor_class {
      {"compression_level", "training_max_dictionary_size", "training_max_total_sample_size"}},
 };
 
-/* Returns NULL for an unknown class. */
+/* Looks up a compressor by its short or full class name. Returns NULL for an unknown class. */
 static const struct compressor_class *find_class(const char *name)
 {
     const char *brief = option_class_short(PACKAGE, name);
