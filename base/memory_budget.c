@@ -37,8 +37,9 @@ static void settle(memory_account *a)
         wake_waiters(a->budget);
 }
 
-/* Takes the reserve if it is free and no earlier waiter has claimed it. A waiter that does not get
- * it claims it, unless an earlier one has. */
+/* Tries to give the account the budget's reserve, the memory that is set aside for one large
+ * request. Returns whether the account has it. That fails if it is taken, or if an earlier waiter
+ * has claimed it. A waiter that does not get it claims it, unless an earlier one has. */
 static bool take_reserve(memory_account *a, int64_t turn)
 {
     memory_budget *b = a->budget;
@@ -167,8 +168,9 @@ static bool stays_below_ceiling(memory_account *a, size_t n)
     return true;
 }
 
-/* A waiter that could not use the reserve now gives up its claim, because the other waiters may
- * hold the memory that it lacks. */
+/* Whether the account may allocate n more bytes now. Takes the budget's reserve, the memory set
+ * aside for one large request, if necessary. A waiter that could not use the reserve now gives up
+ * its claim, because the other waiters may hold the memory that it lacks. */
 bool account_try_in_turn(memory_account *a, size_t n, int64_t turn)
 {
     const size_t cap = a->cap;

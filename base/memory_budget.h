@@ -133,8 +133,9 @@ memory_account *account_new(memory_budget *b);
 /* NULL is fine for both. The last reference returns all that is held. unref returns NULL. */
 memory_account *account_ref(memory_account *a);
 memory_account *account_unref(memory_account *a);
-/* Ends the request: it leaves its connection, and gives back its promised memory and the
- * reserve. */
+/* Detaches a finished request's account from its connection's account. Gives back the memory that
+ * was set aside for it: by account_promise, and the budget's reserve for one large request. What it
+ * holds stays charged. */
 void account_leave(memory_account *a);
 
 /* NULL is fine for both. */
@@ -145,15 +146,17 @@ void account_resize(memory_account *a, size_t *charged, size_t n);
 
 /* Adds `change` to the bytes that a's connection holds for unsent answers. */
 void account_count_unsent(memory_account *a, int64_t change);
-/* Returns the memory that a request keeps from other requests: the whole reserve if it has that,
- * and otherwise what it holds. */
+/* Returns the memory that a request keeps from other requests. That is what it holds, or, if it has
+ * the budget's reserve for one large request, the size of that reserve. */
 static inline size_t account_occupied(const memory_account *a)
 {
     return a->has_reserve ? a->budget->request_max : a->held;
 }
-/* Whether unsent answers hold much of the budget, or of what a's connection has. */
+/* Whether much memory is held for answers that clients have not read yet: over a quarter of the
+ * shared budget, or over half of what a's connection holds. */
 bool account_awaits_readers(const memory_account *a);
-/* Gives the reserve back if the shared part has room for the account now. */
+/* Gives back the budget's reserve for one large request, if the account has it and now fits into
+ * the memory that all requests share. */
 void account_yield_reserve(memory_account *a);
 
 /* Whether the shared part has room for n more bytes. Changes nothing. */
@@ -167,17 +170,20 @@ static inline void account_set_cap(memory_account *a, size_t cap)
 {
     atomic_store_explicit(&a->cap, cap, memory_order_relaxed);
 }
-/* Like account_try, but an account without a cap may overdraw the shared part: by up to that part's
- * size, as far as the reserve is unused. It is for a read that has begun, or an answer that has
- * arrived. */
+/* Whether n more bytes may be allocated now, even beyond the limit of the memory that all requests
+ * share. An account without a cap may exceed that limit by the unused part of the reserve for one
+ * large request, but at most by the limit itself. Otherwise account_try decides. It is for a read
+ * that has begun, or an answer that has arrived. */
 bool account_try_overdraft(memory_account *a, size_t n);
-/* Like account_try, but also sets the n bytes aside until account_end_promise. */
+/* Sets n more bytes aside for the account until account_end_promise. Returns false if account_try
+ * refuses them. */
 bool account_promise(memory_account *a, size_t n);
-/* Like account_promise, but asks with account_try_overdraft. A request that is larger than a
- * connection's share gets nothing, because it needs the reserve. */
+/* Sets n more bytes aside for the account until account_end_promise, if account_try_overdraft
+ * allows them. A request that is larger than a connection's share gets nothing, because it needs
+ * the budget's reserve for one large request. */
 void account_promise_overdraft(memory_account *a, size_t n);
-/* Like account_promise, but without any check. It is for the little that a request needs to
- * finish. */
+/* Sets n more bytes aside for the account until account_end_promise, without checking the budget.
+ * It is for the little that a request needs to finish. */
 void account_grant(memory_account *a, size_t n);
 void account_end_promise(memory_account *a);
 /* Adds `change` (1 or -1) to the number of requests that wait for memory, in the budget and in a's
@@ -206,9 +212,9 @@ typedef struct account_mark {
 account_mark account_mark_now(const memory_account *a);
 void account_excuse_since(memory_account *a, account_mark m);
 size_t account_own(const memory_account *a);
-/* Like account_try, for a request that waits. `turn` is its place in the order of arrival:
- * positive, and lower for earlier requests; 0 ranks last. Call account_end_turn when the wait is
- * over. */
+/* Whether a request that waits for memory may allocate n more bytes now. `turn` is its place in the
+ * order of arrival: positive, and lower for earlier requests; 0 ranks last. Call account_end_turn
+ * when the wait is over. */
 bool account_try_in_turn(memory_account *a, size_t n, int64_t turn);
 void account_end_turn(memory_account *a, int64_t turn);
 /* Whether n more bytes may be allocated now. Takes the reserve if that is necessary and it is free.

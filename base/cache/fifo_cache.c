@@ -79,8 +79,9 @@ static size_t index_bytes(const area *a)
     return area_bytes(a) - a->log_bytes;
 }
 
-/* Maps an area. Its first small_page_bytes get small pages, and the rest huge pages. Returns false
- * if the system refuses. */
+/* Maps the memory for a shard's hash buckets and its log of records (an area). Its first
+ * small_page_bytes get small pages, and the rest huge pages. Returns false if the system
+ * refuses. */
 static bool area_map(area *a, size_t n_buckets, size_t small_page_bytes)
 {
     const size_t size = n_buckets * BYTES_PER_BUCKET;
@@ -105,7 +106,8 @@ static void area_release(const area *a, const uint8_t *from)
         madvise((uint8_t *)a->buckets + at, area_bytes(a) - at, MADV_DONTNEED);
 }
 
-/* Moves the shard to an area whose slots are zeros, which leaves it empty. */
+/* Makes a shard use the buckets and the log of `a`. The buckets must be zeroed, so the shard is
+ * then empty. */
 static void shard_enter(shard *s, const area *a)
 {
     s->in = a;
@@ -142,7 +144,8 @@ bool fifo_cache_has_grown(const fifo_cache *c)
     return atomic_load_explicit(&c->has_grown, memory_order_relaxed);
 }
 
-/* Reports a change of a shard's borrowed memory. Returns the most that a shard may borrow. */
+/* Tells the lender that a shard has borrowed `change` more bytes, or returned them if negative.
+ * Returns the most that a shard may borrow. */
 static size_t borrow(const fifo_cache *c, int64_t change)
 {
     return c->lender.lend ? c->lender.lend(c->lender.arg, change) / c->n_shards : 0;
@@ -163,14 +166,15 @@ fifo_cache *fifo_cache_free(fifo_cache *c)
     return NULL;
 }
 
-/* Whether fewer than half of this lap's records were replaced or removed. Otherwise, growing would
- * only fill more memory with dead records. */
+/* Whether fewer than half of the records that were appended since the circular log last wrapped
+ * were replaced or removed. Otherwise, growing would only fill more memory with dead records. */
 static bool is_mostly_live(const shard *s)
 {
     return s->voided < s->appended / 2;
 }
 
-/* Moves a full shard to a large area, if the lender offers enough. Its entries are lost. */
+/* Moves a full shard to a larger memory mapping, if it can borrow enough memory, and returns
+ * whether it did. Its entries are lost. */
 static bool shard_grow(fifo_cache *c, shard *s)
 {
     const size_t most = s->large.buckets || !is_mostly_live(s) ? 0 : borrow(c, 0);
@@ -186,8 +190,8 @@ static bool shard_grow(fifo_cache *c, shard *s)
     return true;
 }
 
-/* Extends this lap of a large log by one step. Returns false if the log cannot or should not
- * grow. */
+/* Lets a grown shard's circular log use one more step of memory before it wraps. Returns false if
+ * the log cannot or should not grow. */
 static bool shard_extend(const fifo_cache *c, shard *s)
 {
     const size_t end = s->granted + MIN(HUGE_PAGE_BYTES, s->small.log_bytes);
@@ -202,8 +206,8 @@ static bool shard_extend(const fifo_cache *c, shard *s)
     return true;
 }
 
-/* Begins the next lap. The skipped rest of the log counts as written, so the entries there become
- * too old, and their memory can be released. */
+/* Wraps the shard's circular log around to its start. The skipped rest of the log counts as
+ * written, so the entries there become too old, and their memory can be released. */
 static void shard_wrap(const fifo_cache *c, shard *s)
 {
     s->written += s->in->log_bytes - s->at;

@@ -41,7 +41,7 @@ void lru_cache_missed(lru_cache *c, bytes key);
 /* Inserts x, replacing any item with the same key. x->refs must be 1, and the caller keeps that
  * reference. */
 void lru_cache_put(lru_cache *c, cached *x);
-/* Like lru_cache_put, but adds the item as the least recently used, so it displaces no other. */
+/* Adds an item to the cache as the least recently used, so that it displaces no other. */
 void lru_cache_put_unused(lru_cache *c, cached *item);
 void cached_unref(cached *x); /* NULL is fine */
 
