@@ -182,8 +182,9 @@ static int check_admin_certificates(config *c, err_info *e)
                        "enabled: true and require_client_auth: true or optional");
 }
 
-/* With AllowAllAuthenticator, these options cause only a warning, so that an operator can turn
- * logins off with one key. */
+/* Validates the options for administrators' certificates, ldap_options and jwt_options. With
+ * AllowAllAuthenticator, the last two cause only a warning, so that an operator can turn logins off
+ * with one key. */
 int config_check_identity(config *c, err_info *e)
 {
     static const struct {
