@@ -35,8 +35,9 @@ static bool parse_item(char **rest, int64_t *list, unsigned n, int64_t most)
     return i >= 0 && (list[i] = next_number(rest, most)) >= 0;
 }
 
-/* Parses one "columns N" pair. Only the last is the hash, so the number of an earlier pair becomes
- * a trait. */
+/* Parses the number of one "columns N" pair of a checkpoint into to->columns, and returns false if
+ * it is invalid. Only the last pair has the hash of the whole schema, so the number of an earlier
+ * pair moves to to->traits, the hashes of single schema facts. */
 static bool parse_columns(char **rest, checkpoint *to)
 {
     if (to->columns && to->n_traits == TRAITS_MAX)

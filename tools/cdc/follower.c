@@ -104,9 +104,9 @@ static void warn_of_clocks(follower *f)
                   c->slowest.address, (double)clocks_skew_ms(c) / 1000, c->fastest.address);
 }
 
-/* Moves the position back after a clock has fallen behind, because that node may have logged
- * changes before the position since it was last measured. The copy keeps the later changes, so the
- * tracker doubts all changes that are read again. */
+/* Rewinds the position in the CDC log after a node's clock has fallen behind, because that node may
+ * have logged changes before the position since it was last measured. The consumer's copy keeps the
+ * later changes, so the tracker treats all changes that are read again as possibly out of order. */
 static void move_back(follower *f, int64_t setback_ms)
 {
     checkpoint *at = &f->at;
@@ -390,7 +390,8 @@ static void print_truncation(follower *f, int64_t time_ms, const char *cause)
                time_ms * 1000, cause);
 }
 
-/* Whether the delivered rows fit the layout: it is unchanged, or has only additions. */
+/* Whether the rows delivered up to the checkpoint still fit the table's schema `l`: it is
+ * unchanged, or has only additions. */
 static bool fits_layout(const checkpoint *at, const layout *l)
 {
     return l->history == at->columns || (at->columns != COLUMNS_UNKNOWN && at->n_traits &&

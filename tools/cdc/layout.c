@@ -206,8 +206,9 @@ static bool has_word(bytes text, const char *word)
     return false;
 }
 
-/* Adds a user type to the history and the traits. Adding a field leaves the values as they are, so
- * each field is a trait of its own. */
+/* Adds a user type to the hashes that detect schema changes: the overall one (history), and those
+ * of single facts (traits). Adding a field leaves the values as they are, so each field is a trait
+ * of its own. */
 static void take_used_type(schema_reader *to, const user_type *t)
 {
     uint32_t hash = hash_crc32(0, bytes_str(t->name));
@@ -220,8 +221,8 @@ static void take_used_type(schema_reader *to, const user_type *t)
     }
 }
 
-/* Adds a user type of a key as one trait, because adding a field to it changes the spelling of all
- * keys. */
+/* Adds one hash (a trait) for a whole user type in a key to those that detect schema changes.
+ * Adding a field to such a type changes the spelling of all keys. */
 static void take_key_type(schema_reader *to, const user_type *t)
 {
     add_trait(to, hash_crc32(hash_crc32(0, bytes_str(t->name)), t->field_names));

@@ -39,7 +39,8 @@ int64_t expiry_after(bytes ttl, int64_t from_ms)
     return ttl.p ? from_ms / 1000 + number_of(ttl) : INT64_MAX;
 }
 
-/* A field of a user type that is not set has neither a timestamp nor a TTL. */
+/* Returns the earliest and the latest expiry time of the cells of column i. A field of a user type
+ * that is not set has neither a timestamp nor a TTL. */
 time_span column_expiries(const page_row *r, unsigned i, int64_t now_ms)
 {
     const layout_column *c = &r->layout->columns[i];

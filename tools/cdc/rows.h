@@ -18,7 +18,8 @@ void time_span_widen(time_span *s, time_span by);
 int64_t expiry_after(bytes ttl, int64_t from_ms);
 
 time_span column_times(const page_row *r, unsigned i);
-/* Returns the span of expiry_after() for the cells of a column that was read at now_ms. */
+/* Returns the earliest and the latest expiry time (expiry_after) of the cells of a column that was
+ * read at now_ms. */
 time_span column_expiries(const page_row *r, unsigned i, int64_t now_ms);
 /* Returns the time span of the static columns, or of the other columns and the row marker. */
 time_span row_times(const page_row *r, bool of_statics);

@@ -138,9 +138,9 @@ static bool misses_values(const tracked_row *row, const page_row *r)
     return false;
 }
 
-/* Whether the cells in the copy and in the table all expire at the same time, or all never expire.
- * A collection whose elements have different TTLs never agrees, because the tracker does not know
- * single elements. */
+/* Whether the cells in the consumer's copy and in the table all expire at the same time, or all
+ * never expire. A collection whose elements have different TTLs never agrees, because the tracker
+ * does not know single elements. */
 static bool expiry_agrees(tracked_expiry in_copy, time_span in_table)
 {
     if (!in_copy.is_set || in_table.least > in_table.most)
@@ -149,8 +149,8 @@ static bool expiry_agrees(tracked_expiry in_copy, time_span in_table)
     return in_table.most - EXPIRY_TOLERANCE_S <= in_table.least;
 }
 
-/* Whether the table has the marker that the recent changes have left, with its timestamp and TTL.
- */
+/* Whether the row in the table has the row marker (the liveness from an INSERT) that the recent
+ * logged changes have left, with its timestamp and TTL. */
 static bool marker_agrees(const table_read *t, const page_row *r)
 {
     const tracked_row *row = t->row;

@@ -22,15 +22,17 @@ static unsigned slot_of(tracker *t, const page_row *r)
     return hash_crc32c(0, buf_view(&t->id)) % SLOTS;
 }
 
-/* Returns the slot for the greatest timestamp that the row's stream has logged for its partition.
- * Each stream has its own slots. The streams of a window are read one after the other, so with
- * shared slots the first streams would put nearly all changes of the others in doubt. */
+/* Returns where the tracker keeps the greatest timestamp that the row's CDC stream has logged for
+ * its partition. Each stream has its own slots. The streams of a window are read one after the
+ * other, so with shared slots the first streams would put nearly all changes of the others in
+ * doubt. */
 static int64_t *logged_in(tracker *t, const page_row *r, unsigned slot)
 {
     return &t->logged[stream_index(page_row_own(r, LOG_STREAM))][slot % STREAM_SLOTS];
 }
 
-/* Raises a timestamp of a slot, and that of the slot's group. */
+/* Raises *kept, a timestamp of the partitions that hash to `slot`, to at least `timestamp`. Does
+ * the same for the timestamp of the slot's group in t->ahead. */
 static void raise_slot(tracker *t, unsigned slot, int64_t *kept, int64_t timestamp)
 {
     raise_to(kept, timestamp);
@@ -201,9 +203,9 @@ static void distrust_cells(const tracker *t, tracked_row *x)
     raise_to(&x->doubt_until_us, x->time_us + t->span_us);
 }
 
-/* Prepares a row for a new change. It forgets the cells of another layout. If the row is not in
- * doubt, it also forgets the cells with unknown values, and all TTLs, because the copy has the
- * table's. */
+/* Prepares the tracked state of a row for a new change. It forgets cells that were tracked under
+ * another schema. Unless the consumer's copy of the row may be wrong (is_in_doubt), it also forgets
+ * the cells with unknown values, and all TTLs, because the copy has the table's. */
 static void begin_change(const tracker *t, tracked_row *x, const layout *l)
 {
     if (x->layout != l->hash) {

@@ -90,7 +90,7 @@ typedef struct tracker {
     vec(tracked_row *) listed;  /* by whole changes, since tracker_clear */
 } tracker;
 
-/* The caller must set span_us afterwards. */
+/* Initializes a tracker that has seen no changes. The caller must set span_us afterwards. */
 void tracker_init(tracker *t);
 void tracker_done(tracker *t);
 /* The copy may have any timestamp before the checkpoint's position, and those that it lists. */

@@ -23,8 +23,8 @@ typedef struct ini {
 
 /* `text` is UTF-8. `path` is used in messages. */
 int ini_parse(bytes text, const char *path, arena *a, ini *ret, err_info *e);
-/* Like ini_parse, for a file that needs no section, and in which no value continues on the next
- * line. */
+/* Parses `key = value` lines into *ret. Unlike in ini_parse, the file needs no section, and no
+ * value continues on the next line. */
 int ini_parse_flat(bytes text, const char *path, arena *a, ini *ret, err_info *e);
 /* Whether the key's value may contain any character, and so cannot be followed by a comment. */
 bool ini_is_verbatim(const char *key);

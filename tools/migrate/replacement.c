@@ -37,7 +37,8 @@ bool replacement_loses(const overwrite *o, const layout_column *c)
     return !is_subsequence(overwrite_cells_of(o, c, TARGET), overwrite_cells_of(o, c, SOURCE));
 }
 
-/* With --values-only, a repair rewrites no equal cell, except in a list. */
+/* Whether a repair would shorten the TTL of a cell of this column on the target. With
+ * --values-only, a repair rewrites no equal cell, except in a list. */
 bool replacement_shortens_ttl(const overwrite *o, const layout_column *c)
 {
     if (c->times[SOURCE] == TIMES_NONE || c->times[TARGET] == TIMES_NONE ||

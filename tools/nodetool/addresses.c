@@ -65,7 +65,8 @@ void add_storage_ports(json_t *v, const json_t *status)
     json_decref(labels);
 }
 
-/* describering -pp of 5.0 gives each replica's CQL port, which gossip knows. */
+/* Appends each replica's CQL port, which gossip knows, to its rpc_address in `ranges`, as
+ * describering -pp of Cassandra 5.0 does. */
 static int add_native_ports(session *s, json_t *ranges, err_info *err)
 {
     json_t *gossip, *range, *replica, *node;

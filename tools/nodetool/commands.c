@@ -147,7 +147,8 @@ static int borrow_field(session *s, json_t *answer, const char *path, const char
     return r;
 }
 
-/* The layout of 5.0 also shows the node's mode and sums of its tables. */
+/* Runs nodetool info. The output layout of Cassandra 5.0 also shows the node's mode and sums of its
+ * tables. */
 static int run_info(session *s, err_info *err)
 {
     json_t *answer;
@@ -161,7 +162,7 @@ static int run_info(session *s, err_info *err)
     return r;
 }
 
-/* The layout of 5.0 always shows the ports. */
+/* Prints the node's pending hints. The output layout of Cassandra 5.0 always shows the ports. */
 static int run_pending_hints(session *s, err_info *err)
 {
     json_t *answer, *status;

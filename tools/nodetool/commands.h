@@ -70,7 +70,7 @@ int run_backup(session *s, err_info *err);
 int run_verify_backup(session *s, err_info *err);
 int run_delete_backup(session *s, err_info *err);
 int run_restore(session *s, err_info *err);
-/* commands_denylist.c */
+/* Runs nodetool denylist: add, remove, reload, list, enable or disable. See commands_denylist.c. */
 int run_denylist(session *s, err_info *err);
 /* commands_diagnose.c */
 int run_diagnose(session *s, err_info *err);

@@ -139,7 +139,8 @@ static int read_environment(source *s, err_info *err)
     return r < 0 ? r : check_conflicts(s, err);
 }
 
-/* A key may be in any case, and have _ for -, as its variable does. */
+/* Looks up an option by its name, or fails with a message that suggests valid names. A name may be
+ * in any case, and have _ for -, as its environment variable does. */
 static int find_key(const char *given, const char *origin, arena *a, key *ret, err_info *err)
 {
     char *name = arena_strdup(a, given);

@@ -12,5 +12,6 @@
 #include "base/arena.h"
 #include "tools/nodetool/options.h"
 
-/* Completes *o, and lists in o->origins where the added options are from. */
+/* Fills in the connection options that the command line has left out, from the environment and then
+ * from the nodetoolrc file. Lists in o->origins where the added options are from. */
 int defaults_apply(nodetool_options *o, arena *a, err_info *err);

@@ -24,7 +24,8 @@ const char *field_text(const json_t *o, const char *name, arena *a);
 const char *field_size(const json_t *o, const char *name, arena *a);
 /* "91.15 KiB", "512 bytes"; 1024 to the step, at most two places. */
 void format_size(double size_bytes, char out[32]);
-/* The same for a node's load. The layout of 5.0 has at least KiB: monitoring agents expect that. */
+/* Formats a node's load as format_size does: "91.15 KiB". In the layout of Cassandra 5.0 the unit
+ * is at least KiB, because monitoring agents expect that. */
 void format_load(double size_bytes, char out[32]);
 /* The shortest decimal that reads back as the same number: "0.137", "5.0E-4", "NaN". */
 void format_double(double v, char out[40]);
@@ -46,12 +47,13 @@ void text_table_begin(text_table *t, const char *const *head, size_t columns);
 void text_table_add(text_table *t, const char *const *cells);
 /* Prints the table and frees it. */
 void text_table_end(text_table *t, buf *out);
-/* The same with " | " between the columns. */
+/* Prints the table with " | " between the columns, and frees it. */
 void text_table_end_ruled(text_table *t, buf *out);
 
 /* Of a leveled table, "[2, 10, 37]"; a level with too many files shows how many there may be. */
 void format_levels(buf *out, const json_t *table);
-/* Like json_real, but it also takes NaN, which format_object prints as Cassandra does. */
+/* Returns a new JSON value for a double. Unlike json_real, it also takes NaN, which format_object
+ * prints as Cassandra does. */
 json_t *format_real(double v);
 /* -F json, -F yaml. */
 int format_object(buf *out, json_t *v, const char *format, err_info *err);
@@ -70,7 +72,8 @@ void format_endpoints(buf *out, const json_t *endpoints);
 void format_describecluster(buf *out, const json_t *cluster, const json_t *status);
 void format_gossipinfo(buf *out, const json_t *gossipinfo);
 void format_failuredetector(buf *out, const json_t *detector);
-/* The layout of 5.0 also takes "mode" of netstats, and "keyspaces" of tables. */
+/* Prints the output of nodetool info. For the layout of Cassandra 5.0, `info` also needs the field
+ * "mode" of the netstats answer, and "keyspaces" of the tables answer. */
 void format_info(buf *out, const json_t *info, bool all_tokens);
 void format_running(buf *out, const json_t *info, const char *field);
 void format_logging_levels(buf *out, const json_t *info);
@@ -94,8 +97,9 @@ void format_auto_compaction(buf *out, const json_t *tables, bool each);
 void format_tables(buf *out, const json_t *tables); /* cfstats */
 void format_histograms(buf *out, const json_t *histograms);
 void format_histograms_compact(buf *out, const json_t *histograms);
-/* `total` is the number of tables in the first line. The tables must be prepared (table_lines.h). A
- * keyspace shows the sums over its list "summed", or over "tables" if it has no such list. */
+/* Prints the output of nodetool tablestats. `total` is the number of tables in the first line. The
+ * tables must be prepared (table_lines.h). A keyspace shows the sums over its list "summed", or
+ * over "tables" if it has no such list. */
 void format_tablestats(buf *out, const json_t *tables, size_t total, bool human);
 typedef struct tables_order {
     const char *key; /* as -F json has it: local_read_count */

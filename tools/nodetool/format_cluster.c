@@ -345,7 +345,8 @@ static void put_state(buf *out, const json_t *e, const char *state, const char *
                    value);
 }
 
-/* Prints the states of 5.0, and none that only Ilion has. */
+/* Prints an endpoint's gossip states as gossipinfo of Cassandra 5.0 does, without those that only
+ * Ilion has. */
 static void put_states_of_5(buf *out, const json_t *e)
 {
     const json_t *ports = json_object_get(e, "ports");
@@ -401,7 +402,8 @@ void format_failuredetector(buf *out, const json_t *detector)
     }
 }
 
-/* checktokenmetadata of 5.0 prints an empty line if it finds nothing. */
+/* Prints the output of checktokenmetadata when it finds nothing: an empty line in the layout of
+ * Cassandra 5.0, and otherwise nothing. */
 void format_token_check(buf *out, const json_t *answer)
 {
     (void)answer;

@@ -93,7 +93,8 @@ static void add_short_row(text_table *t, const char *first, const char *second, 
         t, (const char *[TASK_COLUMNS]){first, second, third, "", "", "", "", "", "", "", ""});
 }
 
-/* The rows with which Cassandra 5.0 begins. The node counts only the bytes on disk. */
+/* Adds the rows of totals and pending tasks with which compactionstats of Cassandra 5.0 begins. The
+ * node counts only the bytes on disk. */
 static void add_summary(text_table *t, const json_t *stats, bool human)
 {
     arena *a = &t->arena;
@@ -126,7 +127,8 @@ static void add_summary(text_table *t, const json_t *stats, bool human)
         add_short_row(t, rows[i][0], rows[i][1], "");
 }
 
-/* Cassandra 5.0 puts everything into one table, which is as wide as its widest row. */
+/* Prints the output of compactionstats. Cassandra 5.0 puts everything into one table, which is as
+ * wide as its widest row. */
 static void put_stats(buf *out, const json_t *stats, bool human, bool as_tasks)
 {
     const json_t *active = json_object_get(stats, "active");

@@ -83,7 +83,8 @@ static void put_load(buf *out, const char *name, double size_bytes)
     put_line(out, name, load);
 }
 
-/* The lines of 5.0 between the row cache and the tokens. Ilion has neither of these caches. */
+/* Prints the lines Counter Cache, Network Cache and Percent Repaired of Cassandra 5.0's nodetool
+ * info. Ilion has neither cache, so both are shown as empty. */
 static void put_caches_and_repair(buf *out, const table_sums *x)
 {
     char percent[40];
@@ -94,7 +95,8 @@ static void put_caches_and_repair(buf *out, const table_sums *x)
     buf_printf(out, "%-23s: %s%%\n", "Percent Repaired", percent);
 }
 
-/* The last lines of 5.0. A bootstrap or a decommission never stays in a failed state. */
+/* Prints the bootstrap and decommission lines that end Cassandra 5.0's nodetool info. A bootstrap
+ * or a decommission never stays in a failed state. */
 static void put_membership(buf *out, const json_t *info)
 {
     const char *mode = field_str(info, "mode");

@@ -49,7 +49,8 @@ static json_t *rename_members(const json_t *known, const char *list, json_t *zer
     return renamed;
 }
 
-/* The pools of the layout. The caller owns the list. */
+/* Returns the thread pools that tpstats shows, named as in the selected output layout. The caller
+ * owns the list. */
 static json_t *pools_of(const json_t *tpstats)
 {
     json_t *pools = json_object_get(tpstats, "pools"), *p;
@@ -72,7 +73,8 @@ static json_t *pools_of(const json_t *tpstats)
     return list;
 }
 
-/* The counts of dropped messages, by the layout's names. The caller owns the object. */
+/* Returns the counts of dropped messages by type, named as in the selected output layout. The
+ * caller owns the object. */
 static json_t *dropped_of(const json_t *tpstats)
 {
     json_t *dropped = json_object_get(tpstats, "dropped"), *zero = json_integer(0);
@@ -113,7 +115,8 @@ static void put_pools(buf *out, const json_t *pools)
     text_table_end(&t, out);
 }
 
-/* The time that messages wait is not measured. */
+/* Prints tpstats' table of dropped messages. Its latency columns have placeholders, because the
+ * time that messages wait is not measured. */
 static void put_dropped(buf *out, const json_t *dropped)
 {
     enum { COLUMNS = 6 };
@@ -144,7 +147,8 @@ void format_tpstats(buf *out, const json_t *tpstats)
 
 /* ---- for programs ---- */
 
-/* The seven percentiles of each type of message, all zero. Ilion's own layout has none. */
+/* Returns a new object with seven percentiles of the wait time for each type of message, all zero.
+ * It is empty in Ilion's own output layout. */
 static json_t *waits_of(json_t *dropped)
 {
     json_t *waits = json_object(), *count;

@@ -27,7 +27,8 @@ static const struct {
     {false, true, "CAS_CONTENTIONS", "Frequency of CAS contention by partition", by_count},
 };
 
-/* Ilion's own layout indents the table by an empty first column. */
+/* Prints the samples as a table. Each entry of `columns` has a heading and a field name. Ilion's
+ * own layout indents the table by an empty first column. */
 static void put_samples(buf *out, const json_t *samples, const char *const columns[4][2])
 {
     const char *row[5] = {"  "};

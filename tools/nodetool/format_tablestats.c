@@ -161,13 +161,15 @@ json_t *sorted_tables_object(const json_t *tables, const tables_order *o, bool h
     return object;
 }
 
-/* A mean in milliseconds. Without a request, it is null in Ilion's own layout. */
+/* Returns the mean latency in milliseconds of n requests that took `us` in all. Without a request,
+ * it is JSON null in Ilion's own layout. */
 static json_t *latency(double us, double n)
 {
     return n > 0 || layout_is_5() ? format_real(mean_ms(us, n)) : json_null();
 }
 
-/* A keyspace's sums and tables. The caller owns the object. */
+/* Returns a keyspace's totals and tables as an object for tablestats -F. The caller owns the
+ * object. */
 static json_t *keyspace_object(const json_t *ks, bool human)
 {
     const sums x = sum_up(ks);

@@ -9,6 +9,7 @@
 
 #include "base/errors.h"
 
-/* `name` is the variable's value; NULL or "" selects Ilion's own layout. ERR_INVALID. */
+/* Selects nodetool's output layout by the value of NODETOOL_LAYOUT: "5.0" for that of Cassandra
+ * 5.0, and NULL or "" for Ilion's own. Fails with ERR_INVALID for any other. */
 int layout_choose(const char *name, err_info *err);
 bool layout_is_5(void);

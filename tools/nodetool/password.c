@@ -24,8 +24,9 @@ static const char *cut_password(char *rest)
     return first + is_quoted;
 }
 
-/* Modifies text. NULL: the role has no line with a password. A line that was copied from a web page
- * may have a no-break space after the role. */
+/* Returns the role's password from the text of a password file, which it modifies. Returns NULL if
+ * the role has no line with a password. A line that was copied from a web page may have a no-break
+ * space after the role. */
 static const char *find_password(char *text, const char *role)
 {
     const size_t n = strlen(role), gap = strlen(NO_BREAK_SPACE);

@@ -120,7 +120,8 @@ static kind kind_of(const struct line *l)
 
 /* ---- derived fields ---- */
 
-/* "1 DAYS, max duration: 2 hours 0 minutes 5 seconds", without zeros at either end. */
+/* Describes a table's compaction time window: "1 DAYS, max duration: 2 hours 0 minutes 5 seconds".
+ * The duration omits units that are zero at either end. */
 static json_t *window_text(const json_t *t)
 {
     static const char *const units[] = {"day", "hour", "minute", "second"};
@@ -172,7 +173,8 @@ static unsigned scale(double *size)
 
 static const char *const size_units[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};
 
-/* "1536", or with -H "1.50 KiB". Cassandra 5.0 drops the last zero. */
+/* Returns a size as a JSON string: "1536", or with -H "1.50 KiB". Cassandra 5.0 drops the last
+ * zero. */
 static json_t *size_of(double size, bool human)
 {
     char text[32];
@@ -183,7 +185,8 @@ static json_t *size_of(double size, bool human)
     return json_sprintf("%.*f %s", steps ? 2 : 0, size, size_units[steps]);
 }
 
-/* A list of texts, one for each level; empty unless the table is leveled. */
+/* Returns the size of each compaction level as a list of strings; empty unless the table is
+ * leveled. */
 static json_t *level_sizes_of(const json_t *sizes, bool human)
 {
     json_t *list = json_array(), *size;
@@ -193,7 +196,8 @@ static json_t *level_sizes_of(const json_t *sizes, bool human)
     return list;
 }
 
-/* The numbers of SSTables: in the layout of 5.0 a list like that of the sizes, else one text. */
+/* Returns the number of SSTables in each compaction level: a list of strings in the layout of
+ * Cassandra 5.0, and otherwise one string. */
 static json_t *levels_of(const json_t *t)
 {
     buf text = {0};
@@ -208,14 +212,16 @@ static json_t *levels_of(const json_t *t)
     return v;
 }
 
-/* The line's field, divided by its field `of` if it has one. Returns `none` if that is zero. */
+/* Returns the number for a line of tablestats: the table's field l->field, divided by its field
+ * l->of if the line names one. Returns `none` if the divisor is zero. */
 static double number_of(const json_t *t, const struct line *l, double none)
 {
     const double of = l->of ? field_real(t, l->of) : 1;
     return of > 0 ? field_real(t, l->field) / of : none;
 }
 
-/* The value as -F shows it; NULL: the table has no such line. The caller owns it. */
+/* Returns a table's value for one line of tablestats, as -F shows it, or NULL if the table has no
+ * such line. The caller owns it. */
 static json_t *value_of(const json_t *t, const struct line *l, bool human)
 {
     json_t *field = json_object_get(t, l->field);
@@ -270,14 +276,14 @@ json_t *table_lines_object(const json_t *t, bool human)
 
 /* ---- text ---- */
 
-/* "512B", "1.500KiB". */
+/* Appends a size in the form "512B" or "1.500KiB". */
 static void put_memory(buf *out, double size)
 {
     const unsigned steps = scale(&size);
     buf_printf(out, "%.*f%s", steps ? 3 : 0, size, steps ? size_units[steps] : "B");
 }
 
-/* "[1, 0, 0]". */
+/* Appends a list of strings in the form "[1, 0, 0]". */
 static void put_list(buf *out, const json_t *list)
 {
     for (size_t i = 0; i < json_array_size(list); i++)
@@ -285,7 +291,7 @@ static void put_list(buf *out, const json_t *list)
     buf_str(out, "]");
 }
 
-/* Appends what follows the title. */
+/* Appends the value of a tablestats line, in the format of its kind. */
 static void put_value(buf *out, const json_t *v, kind k)
 {
     char real[40];
@@ -306,7 +312,7 @@ static void put_value(buf *out, const json_t *v, kind k)
         buf_printf(out, "%s%s", json_string_value(v), k == MEAN_MS ? " ms" : "");
 }
 
-/* Whether the text has a line for this value. */
+/* Whether the plain text output of tablestats prints line l, whose value is v. */
 static bool has_text(const json_t *t, const struct line *l, const json_t *v)
 {
     if (strncmp(l->key, "sai_", 4) == 0)

@@ -5,12 +5,14 @@
 #pragma once
 #include "tools/nodetool/format.h"
 
-/* Adds the fields that lines derive from others. Call it before the functions below. */
+/* Adds to a table's JSON object the fields that tablestats derives from its other fields. Call it
+ * before the functions below. */
 void table_lines_prepare(json_t *t);
 void table_lines_print(buf *out, const json_t *t, const char *indent, bool human);
-/* The lines as members of an object, for -F. The caller owns it. */
+/* Returns a table's lines of tablestats as the members of an object, for -F. The caller owns it. */
 json_t *table_lines_object(const json_t *t, bool human);
-/* Finds a line by its key in -F json, or by its field in the answer; -1: there is none. */
+/* Returns the index of a tablestats line, given its key in -F json or its field in the node's
+ * answer. Returns -1 if there is none. */
 int table_lines_find(const char *key);
-/* The number by which that line sorts tables. */
+/* Returns the number by which table t is sorted when tablestats sorts by this line. */
 double table_lines_rank(const json_t *t, int line);

@@ -24,8 +24,9 @@ bytes omitted_table_name(bytes text)
     return end < text.n ? bytes_of(text.p, end) : BYTES_NULL;
 }
 
-/* A table without clustering columns is shown with the order of its hidden one, which CREATE TABLE
- * would refuse. */
+/* Appends a CREATE TABLE statement, without its CLUSTERING ORDER line if the table has COMPACT
+ * STORAGE and no clustering columns. Such a table is shown with the order of its hidden clustering
+ * column, which CREATE TABLE would refuse. */
 static void put_without_hidden_order(buf *out, bytes statement)
 {
     static const char compact[] = ") WITH COMPACT STORAGE\n",

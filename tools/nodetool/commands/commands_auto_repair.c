@@ -125,7 +125,8 @@ static const struct config_line {
       {false, "token_range_splitter", "none"},
 };
 
-/* Prints the lines that the layout has. */
+/* Prints a "name: value" line for each of these auto-repair settings that the selected output
+ * layout shows. */
 static void put_lines(buf *out, const json_t *settings, const struct config_line *lines, size_t n)
 {
     for (const struct config_line *l = lines; l < lines + n; l++) {

@@ -15,7 +15,8 @@ static size_t put_nodes(buf *out, const json_t *answer, const char *outcome, con
     return n;
 }
 
-/* add, remove and reload. The exit status is 1 unless every live node now has the list in force. */
+/* Runs denylist add, remove or reload, and prints the outcome for each node. The exit status is 1
+ * unless every live node now has the list in force. */
 static int change(session *s, const char *path, err_info *err)
 {
     const nodetool_options *o = s->options;
@@ -38,8 +39,8 @@ static int change(session *s, const char *path, err_info *err)
     return 0;
 }
 
-/* denylist add. Quotes that were pasted from a statement become part of the key, which is still
- * valid. */
+/* Runs denylist add, and warns if the key is in single quotes. Quotes that were pasted from a
+ * statement become part of the key, which is still valid. */
 static int add_key(session *s, const char *path, err_info *err)
 {
     const char *key = s->options->args[3];
@@ -51,7 +52,7 @@ static int add_key(session *s, const char *path, err_info *err)
     return r;
 }
 
-/* list [keyspace [table]] */
+/* Runs denylist list [keyspace [table]], which prints the denied partition keys. */
 static int list_keys(session *s, const char *path, err_info *err)
 {
     const nodetool_options *o = s->options;
@@ -76,7 +77,7 @@ static int list_keys(session *s, const char *path, err_info *err)
     return 0;
 }
 
-/* enable and disable. */
+/* Runs denylist enable or disable, by setting partition_denylist_enabled to `value`. */
 static int set_enabled(session *s, const char *value, err_info *err)
 {
     return session_set(s, "partition_denylist_enabled", value, err);

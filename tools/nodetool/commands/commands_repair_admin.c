@@ -17,7 +17,8 @@ static buf query_of_range(const char *path, const nodetool_options *o)
     return query;
 }
 
-/* Adds a repair in the columns of 5.0. Its participants are not recorded. */
+/* Adds a row for a repair, with the columns of Cassandra 5.0's repair_admin list. Its participants
+ * are not recorded. */
 static void add_session(text_table *t, const session *s, const json_t *repair)
 {
     const char *state = field_str(repair, "state");

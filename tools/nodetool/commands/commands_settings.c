@@ -9,7 +9,8 @@
 #include "tools/nodetool/commands.h"
 #include "tools/nodetool/format.h"
 
-/* The key of a timeout between nodes, which only the layout of 5.0 accepts; NULL for any other. */
+/* Returns the configuration key for a type of internode timeout, such as "internodeconnect".
+ * Returns NULL for any other type, or unless the output layout is that of Cassandra 5.0. */
 static const char *internode_key(const char *type)
 {
     static const char *const keys[][2] = {
@@ -22,7 +23,7 @@ static const char *internode_key(const char *type)
     return NULL;
 }
 
-/* It prints 0 for an internode timeout that is not among the settings. */
+/* Runs nodetool gettimeout. It prints 0 for an internode timeout that is not among the settings. */
 int run_get_timeout(session *s, err_info *err)
 {
     const char *type = s->options->args[0], *key = internode_key(type);
@@ -36,7 +37,8 @@ int run_get_timeout(session *s, err_info *err)
     return r;
 }
 
-/* In the layout of 5.0, a timeout that cannot be set is a warning, so that a script goes on. */
+/* Runs nodetool settimeout. In the output layout of Cassandra 5.0, a timeout that cannot be set is
+ * a warning, so that a script goes on. */
 int run_set_timeout(session *s, err_info *err)
 {
     const char *type = s->options->args[0], *ms = s->options->args[1];

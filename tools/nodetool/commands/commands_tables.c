@@ -96,7 +96,8 @@ static int put_sorted(session *s, const json_t *answer, size_t total, err_info *
     return 0;
 }
 
-/* In Ilion's own layout, a command that is called by its old name prints what 2.0 did. */
+/* Whether to print what Cassandra 2.0 did: the command was called by its old name, and the output
+ * layout is Ilion's own. */
 static bool wants_output_of_2(const session *s, const char *old_name)
 {
     return !layout_is_5() && strcasecmp(s->options->command, old_name) == 0;
