@@ -42,7 +42,8 @@ static bool parse_port(const char *text, uint16_t *ret)
     return true;
 }
 
-/* `line` is the text between the signature and CR LF. */
+/* Parses a PROXY protocol header of version 1, and stores the client's address and port in *h.
+ * `line` is the text between the signature and CR LF. */
 static int parse_fields(char *line, proxy_header *h, err_info *err)
 {
     const char *fields[V1_FIELDS];

@@ -63,7 +63,8 @@ static void put_share(buf *out, const internode_share *s)
     put_item(out, CONTEXT_SHARE, bytes_of(value, sizeof value));
 }
 
-/* If the shares are out of range, the request gets no service level. */
+/* Decodes a request's service level from its frame. Returns zeros, meaning no service level, if the
+ * shares are out of range. */
 static internode_share read_share(const uint8_t *p)
 {
     const internode_share s = {get_be32(p), get_be16(p + 4), get_be16(p + 6)};

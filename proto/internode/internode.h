@@ -422,7 +422,7 @@ typedef struct pause_body {
 void pause_body_encode(const pause_body *b, buf *out);
 int pause_body_decode(bytes in, pause_body *ret, err_info *e);
 
-/* Reply of READ_HASH (XXH128). */
+/* Appends the body of a reply to READ_HASH: the read's XXH128 digest. */
 void digest_body_encode(const uint8_t digest[16], buf *out);
 int digest_body_decode(bytes in, uint8_t ret[16], err_info *e);
 

@@ -207,8 +207,9 @@ void native_put_prepared(buf *out, int version, const native_prepared *p)
     native_put_metadata(out, version, &none);
 }
 
-/* A signature omits frozen<> around a tuple. Drivers look the function up in system_schema by these
- * names, so they must have it as they do there. */
+/* Appends the name of a function's argument type as a protocol string, with frozen<> around a
+ * tuple. A signature omits that, but drivers look the function up in system_schema by these names,
+ * so they must have it as they do there. */
 static void put_argument_type(buf *out, bytes name)
 {
     const bool tuple = name.n > 6 && memcmp(name.p, "tuple<", 6) == 0;
