@@ -213,7 +213,7 @@ void co_fn coordinator_import_into_views(coordinator *c, const uuid *table, bool
 void co_fn coordinator_build_views_again(coordinator *c, const char *keyspace);
 /* Is it built on this node? */
 bool coordinator_has_built(coordinator *c, const table *t, const index_def *ix);
-/* Returns the mask of the indexes that this node has yet to build, for endpoint.unbuilt_indexes.
+/* Returns a bit mask of the indexes that this node has yet to build, for endpoint.unbuilt_indexes.
  * Worker 0. */
 uint64_t coordinator_find_unbuilt_indexes(coordinator *c);
 bool coordinator_has_built_view(coordinator *c, const table *view);

@@ -97,8 +97,9 @@ static inline int64_t coordinator_deadline(const request *rq, int64_t timeout_us
     return own < rq->deadline ? own : rq->deadline;
 }
 
-/* Like coordinator_deadline, but USING TIMEOUT may also lengthen the timeout, and the request's
- * earlier waits shorten it. */
+/* Returns the deadline of a client's operation whose configured timeout is timeout_us. Unlike in
+ * coordinator_deadline, USING TIMEOUT may also lengthen the timeout, and the request's earlier
+ * waits shorten it. */
 static inline int64_t coordinator_client_deadline(const request *rq, int64_t timeout_us)
 {
     return rq->has_timeout ? rq->deadline

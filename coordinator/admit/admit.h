@@ -16,8 +16,8 @@ struct write_rules *write_rules_free(struct write_rules *all, const env *home); 
 /* Call it on each worker after a schema change. */
 void write_rules_schema_changed(coordinator *c, const env *e);
 
-/* Runs all checks for a plain write. Sets *ret_size to the write's size in bytes, or to 0 for an
- * internal request. */
+/* Checks a write without a condition against the size limits, constraints and rate limits. Sets
+ * *ret_size to the write's size in bytes, or to 0 for an internal request. */
 int co_fn admit_write(coordinator *c, request *rq, const write_request *w, size_t *ret_size);
 /* Runs the checks for a bulk load of rows that were stored before (coordinate_load). */
 int co_fn admit_load(coordinator *c, request *rq, const write_request *w, size_t *ret_size);

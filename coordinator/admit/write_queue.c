@@ -140,8 +140,8 @@ static void init_ticket(coordinator *c, request *rq, unsigned flow, bool is_slow
     t->expiry_us = MIN(rq->deadline, t->arrived_us + MAX(l->queue_timeout_us, own_us));
 }
 
-/* Returns when a waiting write expires. During shedding, the limit is short enough to leave the
- * time that writes currently take, plus three eighths of the timeout. */
+/* Returns when a waiting write expires. During load shedding, the limit on its wait is short enough
+ * to leave the time that writes currently take, plus three eighths of the timeout. */
 static int64_t expiry_of(const write_ticket *t, int64_t now_us)
 {
     if (!t->can_refuse || (!t->is_always_shed && now_us >= t->queue->shedding->until_us))
@@ -183,9 +183,10 @@ static int refuse(const coordinator *c, request *rq, const write_ticket *t, cons
                    (long long)(env_mono_us(rq->env) - t->arrived_us) / 1000, setting);
 }
 
-/* Drops a write whose client has left. The Java driver replaces a connection on which it has given
- * up many requests, so its writes never reach the limit. Unlike a loader that is killed, it then
- * sends further writes and leaves those too, which starts shedding. */
+/* Returns ERR_OVERLOADED for a waiting write whose client has left, and starts load shedding if
+ * clients leave repeatedly. The Java driver replaces a connection on which it has given up many
+ * requests, so its writes never reach the waiting limit. Unlike a loader that is killed, it then
+ * sends further writes and leaves those too. */
 static int drop_abandoned(const coordinator *c, const request *rq, const write_ticket *t)
 {
     shedding *s = t->queue->shedding;
@@ -319,7 +320,8 @@ int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w,
     return enter_queue(c, rq, t, size, w->cl);
 }
 
-/* The mutations are not known yet, so the request's memory use is taken as their size. */
+/* Waits until a conditional write or a transaction may start. The mutations are not known yet, so
+ * the request's memory use is taken as their size. */
 int co_fn write_queue_enter_paxos(coordinator *c, request *rq, const uuid *table, consistency cl,
                                   write_ticket *t)
 {
@@ -332,16 +334,17 @@ int co_fn write_queue_enter_paxos(coordinator *c, request *rq, const uuid *table
     return enter_queue(c, rq, t, size, cl);
 }
 
-/* Whether a write of a batch service level should leave the link to other writes. It does so until
- * it has waited a third of its limit. */
+/* Whether a write of a batch service level should leave the network bandwidth to other writes. It
+ * does so until it has waited a third of its waiting limit. */
 static bool should_yield(const write_ticket *t)
 {
     return t->is_batch && t->ticket.began_us - t->arrived_us < (t->expiry_us - t->arrived_us) / 3;
 }
 
-/* Resizes the window after a successful write. The window grows only while it holds writes back,
- * and at most doubles in one round of them. It follows USING TIMEOUT only down to half of the write
- * timeout, because a shorter delay can be the network latency to the replicas. */
+/* Resizes the window (the limit on bytes in flight) after a successful write. The window grows only
+ * while it holds writes back, and at most doubles in one round of them. It follows USING TIMEOUT
+ * only down to half of the write timeout, because a shorter delay can be the network latency to the
+ * replicas. */
 static void adapt_window(const write_ticket *t, int64_t now_us, int64_t write_us)
 {
     write_queue *q = t->queue;
@@ -363,9 +366,9 @@ static void adapt_window(const write_ticket *t, int64_t now_us, int64_t write_us
         q->window_bytes = goal;
 }
 
-/* Halves the window after a write has timed out without being stuck. The write leaves the window
- * but is still in transit, so an unchanged window would fill the connections further with each
- * round. */
+/* Halves the window (the limit on bytes in flight) after a write has timed out while it still
+ * counted toward that limit. The write leaves the window but is still in transit, so an unchanged
+ * window would fill the connections further with each round. */
 static void halve_window(const write_ticket *t, int64_t now_us)
 {
     write_queue *q = t->queue;

@@ -57,18 +57,20 @@ write_queue *write_queues_new(const env *home);
 int co_fn write_queue_enter(coordinator *c, request *rq, const write_request *w, size_t size,
                             write_ticket *t);
 void write_queue_leave(coordinator *c, const request *rq, write_ticket *t, int result);
-/* Like write_queue_enter, for a conditional write or a transaction. It also works on a single
- * node. */
+/* Waits until a client's conditional write or transaction may start. Use it like write_queue_enter.
+ * It also works on a single node. */
 int co_fn write_queue_enter_paxos(coordinator *c, request *rq, const uuid *table, consistency cl,
                                   write_ticket *t);
-/* Takes a conditional write or a transaction out of the window if its partition is locked, so that
- * one hot partition delays no other. Call it before the write takes the lock. */
+/* Stops counting a conditional write or a transaction toward the limit on bytes in flight if
+ * another request has locked its partition, so that one hot partition delays no other. Call it
+ * before the write takes the lock. */
 void write_queue_leave_if_locked(coordinator *c, const request *rq, write_ticket *t, uint64_t hash);
 
-/* The slow path of write_queue_pass, for a request that has waited. */
+/* Admits a write whose request has already waited, or refuses it if the wait was too long. It is
+ * the slow path of write_queue_pass. */
 int co_fn write_queue_pass_slow(coordinator *c, request *rq, const uuid *table, consistency cl);
-/* Admits a write on a single node, which has no window. Refuses the write if it has waited too
- * long. */
+/* Admits a write on a single node, which does not limit the bytes in flight. Refuses the write if
+ * it has waited too long. */
 static inline int co_fn write_queue_pass(coordinator *c, request *rq, const uuid *table,
                                          consistency cl)
 {

@@ -132,8 +132,8 @@ uint64_t denylist_refusals(const coordinator *c, denied_kind kind)
 
 /* ---- checks ---- */
 
-/* Whether this kind of access by the request is subject to the list. Only the client protocols set
- * has_left, and only reads and writes have a timeout. A scan is judged by its range alone, also
+/* Whether this kind of access by the request is subject to the denylist. Only the client protocols
+ * set has_left, and only reads and writes have a timeout. A scan is judged by its range alone, also
  * when it goes on to read single partitions. */
 static bool is_subject_to_list(const coordinator *c, const request *rq, denied_kind kind)
 {

@@ -10,7 +10,8 @@
 
 /* Whether all members of the current ring run this release or a later one. */
 bool coordinator_all_run(coordinator *c, env *e, release_number release);
-/* Returns ERR_NOT_SUPPORTED unless they do. `feature`, a plural noun, begins the message. */
+/* Returns ERR_NOT_SUPPORTED unless all members of the ring run this release or a later one.
+ * `feature`, a plural noun, begins the message. */
 int coordinator_require_release(coordinator *c, request *rq, release_number release,
                                 const char *feature);
 /* Whether all members have the table. Nothing writes to a new system table until they do, so it

@@ -65,8 +65,9 @@ static lease *lookup(leases *all, uint64_t id)
     return NULL;
 }
 
-/* Whether the lease of a ring change is outdated. A lease that is not granted represents a change
- * that is waiting to begin. */
+/* Whether a lease, the entry that lists a ring change as an operation, is outdated because the
+ * change has ended. A lease that is not granted represents a change that is waiting to begin, and
+ * is outdated once it begins. */
 static bool has_change_moved_on(const lease *l, const ring *r)
 {
     const bool is_active = transition_is_active(&r->change);

@@ -47,7 +47,8 @@ shares *shares_free(shares *s)
 
 /* ---- the classes ---- */
 
-/* All nodes must compute the same number, because it names the level on the replicas. */
+/* Returns the scheduling class of a service level. All nodes must compute the same number, because
+ * it names the level on the replicas. */
 share_class share_class_of(const char *name)
 {
     const uint32_t hash = hash_crc32(0, bytes_str(name));
@@ -107,7 +108,8 @@ void shares_set_levels(coordinator *c, const share_level *levels, size_t n)
     pthread_mutex_unlock(&s->mutex);
 }
 
-/* A request that has entered a class before stays in it, because its tasks may be waiting there. */
+/* Puts a request into a service level's scheduling class. A request that has entered a class before
+ * stays in it, because its tasks may be waiting there. */
 void shares_enter(coordinator *c, const request *rq, share_class class)
 {
     const unsigned slot = find_slot(c->shares, class, 0);

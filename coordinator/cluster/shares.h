@@ -26,8 +26,8 @@ void shares_set_levels(coordinator *c, const share_level *levels, size_t n);
  * and may be computed before the level is set. */
 share_class share_class_of(const char *name);
 
-/* Puts a client's request into a class until it ends. Call it after coordinator_limit_request, and
- * not at all for a request that has no level or is exempt. */
+/* Puts a client's request into a service level's scheduling class until it ends. Call it after
+ * coordinator_limit_request, and not at all for a request that has no level or is exempt. */
 void shares_enter(coordinator *c, const request *rq, share_class class);
 
 /* Counts a request that has ended after `ns`, in the class that it has entered.

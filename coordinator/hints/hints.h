@@ -68,7 +68,8 @@ int co_fn hints_handle(void *arg, struct request *rq, const struct message *q, b
 /* Stores the request to this replica as a hint, at most once. Returns false if hints are off for
  * the replica, or too many are pending. */
 bool hints_add(struct gather_reply *r);
-/* Like hints_add, for a write that no replica has. The hint is never discarded to free space. */
+/* Stores a hint for a write that no replica has, and returns whether it was stored. Unlike a hint
+ * from hints_add, it is never discarded to free space. */
 bool hints_add_only_copy(struct gather_reply *r);
 /* Stores a hint for every replica that missed or refused the write. Usable as gather.settled. */
 void hints_add_missed(struct gather *g);

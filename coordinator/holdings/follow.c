@@ -116,7 +116,8 @@ static void mark_kept(const step *x, key_ranges ranges)
     record_keep(x->u->record, x->k, ranges);
 }
 
-/* Marks ranges as RANGE_COPIED. A range that is already RANGE_KEPT stays kept (settle_keyspace). */
+/* Marks ranges as RANGE_COPIED: this node has leftover rows there that the owners have too. A range
+ * that is already RANGE_KEPT stays kept (settle_keyspace). */
 static void add_copies(const step *x, key_ranges ranges)
 {
     record_add(x->u->record, x->k,
@@ -130,7 +131,7 @@ static bool goes_on_streaming(const update *u)
     return u->change->step == STEP_STREAMING && u->change->first_epoch <= u->last.epoch + 1;
 }
 
-/* Whether the ring change that was streaming has certainly not switched. The rows that it has
+/* Whether the ring change that was streaming has certainly not taken effect. The rows that it has
  * brought are then duplicates: the owners have sent them, or have acknowledged their writes. */
 static bool has_change_failed(const update *u)
 {
@@ -151,10 +152,10 @@ static void note_ended_stream(const step *x)
     (has_change_failed(u) ? add_copies : mark_kept)(x, ended);
 }
 
-/* Marks the ranges that the node no longer owns as copied if they were streamed, and otherwise as
- * kept. A removal can switch without its streams, and no receiver has streamed from a node that was
- * absent. A range that the change itself has not taken was lost to a renaming or an unstreamed
- * node. */
+/* Records the ranges that the node no longer owns: as copied (their rows may be deleted) if they
+ * were streamed, and otherwise as kept. A removal can take effect without its streams, and no
+ * receiver has streamed from a node that was absent. A range that the change itself has not taken
+ * was lost to a renaming or an unstreamed node. */
 static void note_losses(const step *x)
 {
     const update *u = x->u;
@@ -183,7 +184,8 @@ static key_ranges find_streamed(const step *x)
     return has_arrived && !last->missed ? x->was_pending : (key_ranges){0};
 }
 
-/* Unlike ring.n_dcs, it counts the nodes that are not placed yet. */
+/* Whether the nodes are in more than one data center. Unlike ring.n_dcs, it counts the nodes that
+ * are not placed yet. */
 static bool has_several_dcs(const ring *r)
 {
     for (unsigned i = 1; i < r->n_endpoints; i++)
@@ -247,10 +249,10 @@ static range_cause find_cause_for_gained(const step *x)
     return how == PLACED_UNMOVED ? CAUSE_UNMOVED : CAUSE_RING_CHANGE;
 }
 
-/* Returns the gained ranges in which the node may have old rows. The counters that automatic
- * cleanup has left are not in the record. They count as old rows only if the node certainly has not
- * streamed the range, because a record can be older than the data. A statement that acts at once
- * makes no client wait for kept ranges in which no rows were found. */
+/* Returns the gained ranges in which the node may have old rows, from before the gain. The counters
+ * that automatic cleanup has left are not in the record. They count as old rows only if the node
+ * certainly has not streamed the range, because a record can be older than the data. A statement
+ * that acts at once makes no client wait for kept ranges in which no rows were found. */
 static key_ranges find_stale(const step *x, key_ranges gained)
 {
     const bool may_have_streamed = x->u->change->epoch != x->u->last.epoch && !x->u->last.missed;
@@ -259,8 +261,9 @@ static key_ranges find_stale(const step *x, key_ranges gained)
     return x->is_at_once || may_have_streamed ? key_ranges_common(gained, old, x->a) : gained;
 }
 
-/* Marks the ranges that the node has gained without a stream as incomplete and stale. A single node
- * has no other source, so there an ALTER KEYSPACE takes effect before it returns. */
+/* Marks the ranges that the node has gained without a stream as incomplete (writes may be missing)
+ * and stale (old rows may remain). A single node has no other source, so there an ALTER KEYSPACE
+ * takes effect before it returns. */
 static void note_gains(const step *x)
 {
     const range_cause staying = find_cause_for_retained(x), gaining = find_cause_for_gained(x);
@@ -307,9 +310,10 @@ static void note_last_replica(const step *x)
 
 /* ---- one keyspace ---- */
 
-/* Sets the first states of a keyspace that is new to the record, or of any keyspace when the node
- * enters the ring without a ring change. In the second case, the node may have leftovers of a
- * failed join. At startup, any node may have rows that the record does not know. */
+/* Sets the initial range states of a keyspace that is new to the holdings record, or of any
+ * keyspace when the node enters the ring without a ring change. In the second case, the node may
+ * have leftovers of a failed join. At startup, any node may have rows that the record does not
+ * know. */
 static void begin_keyspace(const step *x, bool is_recorded)
 {
     const ring_view *last = &x->u->last;
@@ -341,9 +345,10 @@ static void replace_ranges(const step *x, range_state state, key_ranges old, key
     record_remove(x->u->record, x->k, STATES(state), key_ranges_subtract(old, now, x->a));
 }
 
-/* Establishes the invariants of holdings.h, also for a record of an earlier release. Leftovers in
- * an owned range that is not stale are the node's own rows now. A range that stays pending while an
- * owner is lost may have that owner's rows, which must outlast a failure of the change. */
+/* Stores a keyspace's owned and pending ranges, and corrects its other range states to meet the
+ * invariants of holdings.h, also for a record of an earlier release. Leftovers in an owned range
+ * that is not stale are the node's own rows now. A range that stays pending while an owner is lost
+ * may have that owner's rows, which must outlast a failure of the change. */
 static void settle_keyspace(const step *x)
 {
     holdings_record *record = x->u->record;

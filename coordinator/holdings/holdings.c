@@ -177,7 +177,8 @@ static const char *name_holding(const coordinator *c, const keyspace_holdings *k
                                : NULL;
 }
 
-/* Names the tables with incomplete ranges. A table can have several holdings. */
+/* Returns a text that names the tables with incomplete ranges that the node must fetch. A table
+ * with several entries in the record is named once. */
 static const char *owed_tables_text(const coordinator *c, arena *a)
 {
     const holdings_record *r = &c->holdings->record;
@@ -320,8 +321,9 @@ void holdings_lack_recent(coordinator *c, int64_t since_s)
                                   .ranges = KEY_RANGES_ALL});
 }
 
-/* Each coordinator reports the same outage. One holding replaces the holdings of earlier reports,
- * so that one fetch serves them all. */
+/* Records that writes after since_s may be missing and have no hints. Each coordinator reports the
+ * same outage. One holding replaces the holdings of earlier reports, so that one fetch serves them
+ * all. */
 void holdings_lack_unhinted(coordinator *c, int64_t since_s)
 {
     holdings_record *r = &c->holdings->record;
@@ -385,8 +387,9 @@ void holdings_complete(coordinator *c, const keyspace *ks, const table *t, unsig
     holdings_changed(c);
 }
 
-/* The running recovery work reports these ranges itself, so they must not change holdings_version,
- * which would cancel that work. */
+/* Marks ranges as incomplete because no replica is a reliable source. The running recovery work
+ * reports these ranges itself, so they must not change holdings_version, which would cancel that
+ * work. */
 void holdings_note_unsourced(coordinator *c, const char *keyspace, const uuid *table,
                              key_ranges ranges)
 {
@@ -435,7 +438,8 @@ static int co_fn save_row(coordinator *c, bytes key, const buf *now, buf *saved,
     return r;
 }
 
-/* The losses are saved first, because a range that is complete no longer shows its loss. */
+/* Durably saves the range states and the data losses. The losses are saved first, because a range
+ * that is complete no longer shows its loss. */
 int co_fn holdings_save(coordinator *c, err_info *err)
 {
     holdings *h = c->holdings;

@@ -77,8 +77,8 @@ holdings *holdings_new(coordinator *c);
 holdings *holdings_free(holdings *h); /* returns NULL */
 /* Loads the record; call it after the schema is loaded. Can fail with ERR_CORRUPT. */
 int co_fn holdings_load(coordinator *c, err_info *err);
-/* Makes the record and the losses durable, after the rows that were written to the commit log
- * before the call. */
+/* Makes the range states and the recorded data losses durable, after the rows that were written to
+ * the commit log before the call. */
 int co_fn holdings_save(coordinator *c, err_info *err);
 /* Applies changes of the record to reads and purges, and wakes the background work. */
 void holdings_changed(coordinator *c);
@@ -115,11 +115,12 @@ uint64_t holdings_version(const coordinator *c, const char *keyspace);
 
 /* Makes ranges of all keyspaces incomplete, also of those that the node does not know yet. */
 void holdings_lack_all(coordinator *c, range_cause cause, key_ranges ranges);
-/* Like holdings_lack_all for CAUSE_TORN_LOG, where only the writes after since_s may be lost. If
- * since_s is 0, any write may be lost. */
+/* Marks all ranges as incomplete because the commit log has ended with an unreadable record
+ * (CAUSE_TORN_LOG). Only the writes after since_s may be lost. If since_s is 0, any write may be
+ * lost. */
 void holdings_lack_recent(coordinator *c, int64_t since_s);
-/* Makes the known keyspaces incomplete for CAUSE_UNHINTED: writes after since_s may be missing. If
- * since_s is 0, any write may be missing. */
+/* Marks the known keyspaces as incomplete because this node has missed writes that have no hints
+ * (CAUSE_UNHINTED). Writes after since_s may be missing, or any write if since_s is 0. */
 void holdings_lack_unhinted(coordinator *c, int64_t since_s);
 /* The node has caught up with the ring's schema, so further keyspaces are new, and complete. */
 void holdings_know_all_keyspaces(coordinator *c);
@@ -188,8 +189,9 @@ static inline int holdings_check_read(const coordinator *c, request *rq, const r
     return holdings_refuse_any(c) ? holdings_refuse_read(c, rq, cmd) : 0;
 }
 
-/* Returns ERR_BOOTSTRAPPING if a write falls into an owned range that still has leftovers, because
- * the node may yet delete the write along with them. */
+/* Returns ERR_BOOTSTRAPPING if a write falls into an owned range that still has leftovers (rows
+ * from before the node gained the range), because the node may yet delete the write along with
+ * them. */
 static inline int holdings_check_write(const coordinator *c, request *rq, const mutation *const *ms,
                                        size_t n)
 {

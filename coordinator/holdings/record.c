@@ -280,8 +280,8 @@ static holding decode_holding(reader *in, range_lists *seen, arena *a)
     return x;
 }
 
-/* Converts a stored holding to its form in memory, without what is stored for release 0.6.0. That
- * release also gave its leftovers a cause, and a time in place of the epoch. */
+/* Converts a stored entry of the record to its form in memory, without what is stored for release
+ * 0.6.0. That release also gave its leftovers a cause, and a time in place of the epoch. */
 static holding convert_stored_holding(holding x, const ring_view *v)
 {
     if (x.state & (STATES_OF_0_6 | RANGE_KEPT))

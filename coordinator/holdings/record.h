@@ -146,9 +146,11 @@ void record_remove(holdings_record *r, keyspace_holdings *k, const holding_filte
 void record_add(holdings_record *r, keyspace_holdings *k, const holding *x);
 /* Removes the holding that differs from x in nothing but its ranges. */
 void record_remove_exactly(holdings_record *r, keyspace_holdings *k, const holding *x);
-/* Marks the ranges as RANGE_KEPT, including the parts that were RANGE_COPIED. */
+/* Marks the ranges as RANGE_KEPT (they have leftover rows that the owners may lack), including the
+ * parts that were RANGE_COPIED. */
 void record_keep(holdings_record *r, keyspace_holdings *k, key_ranges ranges);
-/* Asserts the invariants 1 to 5 of holdings.h. */
+/* Asserts that the states of a keyspace's ranges are consistent with each other (invariants 1 to 5
+ * of holdings.h). */
 void record_check(const keyspace_holdings *k);
 
 void record_encode(const holdings_record *r, buf *out);

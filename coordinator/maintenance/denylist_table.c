@@ -35,7 +35,8 @@ static const table *table_of(const schema *s)
     return schema_table(s, "system_distributed", "partition_denylist");
 }
 
-/* The keyspace has three replicas by default, so a single node would never have a quorum. */
+/* Returns the consistency level for the denylist's table: the configured one, or ONE on a single
+ * node. The keyspace has three replicas by default, so a single node would never have a quorum. */
 static consistency consistency_of(const coordinator *c)
 {
     return current_ring(c, c->home)->n_endpoints == 1 ? CL_ONE : c->denylist_loader->options.cl;
@@ -319,7 +320,7 @@ static int co_fn check_limits(coordinator *c, request *rq, const table *t, bytes
     return r;
 }
 
-/* Holds the schema during change_row. */
+/* Adds the key to the denylist's table or removes it, while holding a reference to the schema. */
 static int co_fn change_key(coordinator *c, request *rq, const denied_key *k, bool is_listed)
 {
     schema *s = coordinator_schema(c, rq->env);

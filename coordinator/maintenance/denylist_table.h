@@ -18,18 +18,21 @@ typedef struct denylist_options {
 
 struct denylist_loader *denylist_loader_new(void); /* free() releases it */
 const denylist_options *denylist_get_options(const coordinator *c);
-/* May be called before or after denylist_start. It schedules a load. */
+/* Applies the denylist's options, and schedules a load of its table. May be called before or after
+ * denylist_start. */
 void denylist_set_options(coordinator *c, const denylist_options *o);
-/* Makes the first load, and starts the later ones. Call it once the node knows the ring. */
+/* Loads the denylist from its table, and starts the task that reloads it. Call it once the node
+ * knows the ring. */
 void co_fn denylist_start(coordinator *c);
 uint64_t denylist_failed_loads(const coordinator *c);
 
 /* Reads the table up to the limits. The list is sorted, and the caller frees it. */
 int co_fn denylist_read(coordinator *c, request *rq, denied_keys **ret);
-/* Adding and removing change only the table; nodes see that at their next load. ERR_INVALID: t is a
- * system table, the list is full, or a member runs a release that would ignore the key. */
+/* Adds a partition key to the denylist. Adding and removing change only the table; nodes see that
+ * at their next load. ERR_INVALID: t is a system table, the list is full, or a member runs a
+ * release that would ignore the key. */
 int co_fn denylist_add(coordinator *c, request *rq, const table *t, bytes key);
-/* ERR_NOT_FOUND: the key is not listed. */
+/* Removes a partition key from the denylist's table. ERR_NOT_FOUND: the key is not listed. */
 int co_fn denylist_remove(coordinator *c, request *rq, const denied_key *k);
 
 typedef enum reload_outcome {

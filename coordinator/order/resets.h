@@ -25,6 +25,7 @@ int co_fn reset_begin(coordinator *c, request *rq, table_reset *x);
  * the record cannot be written now, the batch log writes it later. The request's error is
  * preserved. */
 void co_fn reset_end(coordinator *c, const request *rq, table_reset *x);
-/* Records a reset while the node is starting and cannot reach the replicas yet. The record goes to
- * the local batch log, which writes it later. */
+/* Records in a table's CDC log that rows have changed without being logged. Use it while the node
+ * is starting and cannot reach the replicas yet. The record goes to the local batch log, which
+ * writes it later. */
 void co_fn reset_note_at_start(coordinator *c, request *rq, const table_reset *reset);

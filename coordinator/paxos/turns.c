@@ -53,9 +53,9 @@ void turn_note_contention(const proposer *x)
         (uint32_t)least(LEASE_MIN_US + LEASE_PHASES * (now - x->begun_us), TURN_LEASE_MAX_US);
 }
 
-/* Whether a replica can be the arbiter. All coordinators should choose the same one, so a replica
- * is skipped only if its writes have timed out or nearly so, and not for a lag that other
- * coordinators may not see. */
+/* Whether a replica can be the arbiter, which lets competing Paxos coordinators take turns. All
+ * coordinators should choose the same one, so a replica is skipped only if its writes have timed
+ * out or nearly so, and not for a lag that other coordinators may not see. */
 static bool can_arbitrate(const proposer *x, uint16_t at)
 {
     const ring *r = x->turn.ring;
@@ -79,8 +79,8 @@ static gather *ask_arbiter(const proposer *x, uint32_t lease_us, int64_t deadlin
     return g;
 }
 
-/* Requests the turn from the first reachable replica that can be the arbiter. Returns true if the
- * arbiter has granted the turn and reports other competing nodes. */
+/* Requests this coordinator's turn to run Paxos from the first reachable replica that can be the
+ * arbiter. Returns true if the arbiter has granted the turn and reports other competing nodes. */
 static bool co_fn request_turn(proposer *x, uint32_t lease_us)
 {
     const int64_t deadline = least(env_mono_us(x->rq->env) + lease_us, x->until_us);

@@ -107,7 +107,7 @@ key_ranges ring_wholly_unstreamed_ranges(const ring *r, const replication *rep, 
                     : mostly;
 }
 
-/* Every range has as many replicas as the first. */
+/* Returns the number of replicas of each range. Every range has as many replicas as the first. */
 unsigned ring_count_replicas(const ring *r, const replication *rep)
 {
     uint16_t replicas[RING_NODES_MAX];

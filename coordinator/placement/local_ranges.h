@@ -6,7 +6,7 @@
 /* Returns the ranges in the arena. During a topology change, pass ring_before or ring_after to
  * choose a placement. */
 key_ranges ring_local_ranges(const ring *r, const replication *rep, arena *a);
-/* Like ring_local_ranges, for the endpoint with the index `member`. */
+/* Returns the key ranges of which the endpoint with the index `member` is a replica. */
 key_ranges ring_member_ranges(const ring *r, const replication *rep, unsigned member, arena *a);
 /* The same for all endpoints that are flagged. */
 key_ranges ring_ranges_of(const ring *r, const replication *rep, const bool *endpoints, arena *a);

@@ -115,7 +115,8 @@ unsigned co_fn coordinate_index_choice(coordinator *c, request *rq, const read_r
                : ask_replicas(c, &own, &p, q->command);
 }
 
-/* If it returns q, it has not suspended, so the read that follows sees the same ring and
+/* Returns q, or a copy with only the most selective index clause if several replicas must answer.
+ * If it returns q, it has not suspended, so the read that follows sees the same ring and
  * replication. That read also reports any planning error. */
 const read_request *co_fn read_choose_index(coordinator *c, request *rq, const read_request *q)
 {

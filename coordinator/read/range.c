@@ -126,8 +126,9 @@ static bool are_healthy(const range_read *x, const uint16_t *replicas, unsigned 
     return true;
 }
 
-/* Restricts `read` to the usable replicas that also hold the piece `with`. Returns false if they
- * are too few, or if the read would lose a spare replica that it may need. */
+/* Restricts `read` to the usable replicas that also hold the range of `with`, so that one read can
+ * cover both. Returns false if they are too few, or if the read would lose a spare replica that it
+ * may need. */
 static bool hold_both(const range_read *x, replicated_read *read, const replicated_read *with)
 {
     replica_plan *p = &read->plan;
@@ -321,14 +322,15 @@ static int range_cut(range_read *x, unsigned n)
     return x->n_pieces ? 0 : r;
 }
 
-/* Whether the first piece that has failed did so for lack of a spare replica. */
+/* Whether the first failed subrange of the scan was cancelled because its read had no spare replica
+ * to ask. */
 static bool has_given_up(const range_read *x)
 {
     return x->failed_at < x->n_pieces && x->failed == ERR_CANCELLED &&
            x->pieces[x->failed_at].read.omits_spares;
 }
 
-/* Makes the scan continue at the piece `from`, with a spare replica for every read. */
+/* Makes the scan continue at the subrange `from`, with a spare replica for every read. */
 static void cut_again(range_read *x, const piece *from)
 {
     REACHED("a scan is cut again to have spare replicas");

@@ -113,8 +113,9 @@ __attribute__((cold)) static int co_fn await_next_attempt(coordinator *c, reques
     return r == ERR_TIMEOUT ? time_out(rq, q->cl) : r;
 }
 
-/* This is the only place that repeats a whole read: after a ring change, or when the read was too
- * large for its memory. All attempts share the request's time. */
+/* Runs a read once the read queue admits it. This is the only place that repeats a whole read:
+ * after a ring change, or when the read was too large for its memory. All attempts share the
+ * request's time. */
 int co_fn read_admitted(coordinator *c, request *rq, const read_request *asked, read_result **ret)
 {
     const read_request *q = asked;

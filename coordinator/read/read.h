@@ -33,7 +33,8 @@ void read_prefer_indexed(coordinator *c, env *e, const replicated_read *q, uint1
  * replica answers the read, and otherwise a copy that has only the most selective clause. */
 const read_request *co_fn read_choose_index(coordinator *c, request *rq, const read_request *q);
 
-/* Reads once, within the command's limits, as soon as the read is admitted (read.c). */
+/* Runs a read on the replicas, within the command's limits and without short read protection, as
+ * soon as the read queue admits it (read.c). */
 int co_fn read_admitted(coordinator *c, request *rq, const read_request *q, read_result **ret);
 /* Sets and returns the error of a read that has reached tombstone_failure_threshold. */
 int read_fail_for_tombstones(coordinator *c, request *rq, consistency cl);

@@ -115,9 +115,10 @@ static bool note_last_read(read_queue *q, const request *rq)
     return false;
 }
 
-/* Adjusts the number of slots after a successful large read. The number is limited by the memory
- * that large reads take, and grows by one at a time while they finish quickly. A read that its
- * service level has slowed is ignored, because its duration says nothing about the load. */
+/* Adjusts the number of slots (large reads that may run at once) after a successful large read. The
+ * number is limited by the memory that large reads take, and grows by one at a time while they
+ * finish quickly. A read that its service level has slowed is ignored, because its duration says
+ * nothing about the load. */
 static void adapt_slots(read_queue *q, const request *rq, size_t bytes)
 {
     if (note_last_read(q, rq))
@@ -138,8 +139,8 @@ static int64_t give_up_us(const request *rq)
     return deadline - (deadline - env_mono_us(rq->env) + rq->work->limit.waited_us) / 4;
 }
 
-/* Whether a read may take a slot before its size is known. A scan is seldom small, so it may take
- * any free slot. */
+/* Whether a read may take a slot (a permit to run a large read) before its size is known. A scan is
+ * seldom small, so it may take any free slot. */
 static bool may_start_early(const read_queue *q, const request *rq, const read_command *cmd)
 {
     return q->running < q->slots && (q->early < q->slots / 2 || !cmd->key.p) &&
@@ -173,8 +174,9 @@ static uint32_t *known_large_entry(read_queue *q, uint32_t hash)
     return &q->known_large[hash / 2 % KNOWN_LARGE];
 }
 
-/* Whether the same read was too large for its cap before. Such a read skips its capped attempt: in
- * an overload, the attempts of reads that later give up would take most of the time. */
+/* Whether the same read has exceeded the memory cap for small reads before. Such a read skips its
+ * capped attempt: in an overload, the attempts of reads that later give up would take most of the
+ * time. */
 static bool is_known_large(read_queue *q, const read_command *cmd)
 {
     const uint32_t hash = hash_read(cmd);
@@ -246,8 +248,8 @@ static void admit_waiters(read_queue *q, env *e)
                          first && first->budget->waiting && account_awaits_readers(first));
 }
 
-/* The callback of the line for memory: admits the waiters that now fit. Their memory is then
- * promised, so it returns false to let the line continue. */
+/* Admits the queued reads for which there is memory now. It is the callback of the memory budget's
+ * wait queue. Their memory is then promised, so it returns false to let that queue continue. */
 static bool retry_waiters(memory_waiter *w)
 {
     read_queue *q = container_of(w, read_queue, line);
@@ -261,9 +263,10 @@ static int64_t excused_us(read_queue *q)
     return memory_waiter_excuse(q->env, &q->line, q->line.excused_since_us);
 }
 
-/* Queues a request for a slot and for the memory of a usual read. That amount is capped, so that a
- * few very large reads do not make every other read wait for as much. The holder of the budget's
- * reserve does not wait for a slot, because the reads in the slots may be waiting for it. */
+/* Queues a request for a slot (a permit to run a large read) and for the memory of a usual read.
+ * That amount is capped, so that a few very large reads do not make every other read wait for as
+ * much. The request that holds the memory budget's reserve does not wait for a slot, because the
+ * reads in the slots may be waiting for it. */
 static void enqueue(read_queue *q, const request *rq, read_admission *t)
 {
     memory_account *a = rq->account;

@@ -33,14 +33,15 @@ typedef struct read_queue read_queue;
 /* Allocates the read queues of all workers as one array. Release it with free(). */
 read_queue *read_queues_new(const env *home);
 
-/* Whether the request is a client's read, for which the next three functions may be called. */
+/* Whether the request is a client's read, for which read_queue_enter, read_queue_leave and
+ * read_queue_wait may be called. */
 static inline bool read_queue_applies(const request *rq)
 {
     return rq->work && rq->work->limit.only_reads && rq->account;
 }
-/* Call read_queue_enter before a read's first attempt, and read_queue_leave after its last.
- * read_queue_enter waits if the same read was large before. If it returns ERR_TIMEOUT, do not read,
- * but still call read_queue_leave. */
+/* Admits a client's read, and waits in the queue first if the same read was large before. Call it
+ * before the read's first attempt, and read_queue_leave after its last. If it returns ERR_TIMEOUT,
+ * do not read, but still call read_queue_leave. */
 int co_fn read_queue_enter(coordinator *c, const request *rq, const read_request *asked);
 void read_queue_leave(coordinator *c, const request *rq);
 /* Waits until a read can be repeated after an attempt has ended with ERR_NEEDS_MEMORY. Returns

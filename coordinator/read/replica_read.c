@@ -555,9 +555,9 @@ static int co_fn store_on_pending(reading *x, const read_result *result)
                                 &(answered_read){x->q, result, who, n, x->replies->deadline});
 }
 
-/* Updates the number of the table's scans that must go without digests, after a scan's answers were
- * compared. Workers may overwrite each other's counts, which only changes what a few scans ask
- * for. */
+/* Updates how many of the table's next scans ask all replicas for data instead of digests. A
+ * mismatch restarts that count, and agreement lowers it. Workers may overwrite each other's counts,
+ * which only changes what a few scans ask for. */
 static void note_scan_compared(const reading *x, bool agree)
 {
     atomic_uint *counter = scans_without_digests(x);

@@ -9,9 +9,9 @@
 #include "runtime/rare_path.h"
 #include "storage/maintenance/maintenance.h"
 
-/* Returns the part of `r` in which the table can have old rows. Outside the recorded leftovers, an
- * owned range has only the counters that automatic cleanup leaves. A partition that every node
- * stores is never old. */
+/* Returns the part of `r` in which the table can have old rows, from before this node gained the
+ * range. Outside the recorded leftovers, an owned range has only the counters that automatic
+ * cleanup leaves. A partition that every node stores is never old. */
 static key_ranges narrow_to_table(const keyspace_work *w, const table *t, key_ranges r)
 {
     arena *a = w->rq->arena;
@@ -117,9 +117,10 @@ typedef struct judgment {
     const held_ranges *answers; /* by endpoint, if some ranges are awaited */
 } judgment;
 
-/* Searches the stale ranges for old rows, and asks the replicas which ranges they can supply. While
- * ranges wait for a replica, this runs every second. It then skips the search of those ranges,
- * because a search flushes. */
+/* Decides for the stale ranges, which may have rows from before this node gained them, whether to
+ * delete those rows, serve them, or wait for a replica. It searches for the rows, and asks the
+ * replicas which ranges they can supply. While ranges wait for a replica, this runs every second.
+ * It then skips the search of those ranges, because a search flushes. */
 static int co_fn judge(const keyspace_work *w, key_ranges stale, judgment *ret)
 {
     arena *a = w->rq->arena;
@@ -145,9 +146,9 @@ static int co_fn judge(const keyspace_work *w, key_ranges stale, judgment *ret)
     return found < 0 ? found : 0;
 }
 
-/* Applies the decision to the holdings record. Rows that stay in a pending range are still
- * leftovers, because the change may fail. A removal does not wait for a dead replica, so the
- * awaited ranges become incomplete and are fetched after the removal. */
+/* Updates the range states after the old rows in gained ranges were deleted or accepted. Rows that
+ * stay in a pending range are still leftovers, because the change may fail. A removal does not wait
+ * for a dead replica, so the awaited ranges become incomplete and are fetched after the removal. */
 static void record_judgment(const keyspace_work *w, key_ranges stale, const judgment *j)
 {
     arena *a = w->rq->arena;
@@ -209,9 +210,9 @@ static int fail_for_awaited(const keyspace_work *w, const judgment *j, key_range
                    unready, w->ks->name);
 }
 
-/* Decides about the keyspace's stale ranges, deletes their old rows where it can, and records the
- * result. `arg` points to a bool. If that is true, returns ERR_CANCELLED if a pending range stays
- * stale. */
+/* Deletes the keyspace's old rows in the ranges that this node has gained (the stale ranges) where
+ * a replica can supply the range, and records the result. `arg` points to a bool. If that is true,
+ * returns ERR_CANCELLED if a pending range stays stale. */
 static int co_fn judge_keyspace(const keyspace_work *w, void *arg)
 {
     const key_ranges stale = work_ranges(w, RANGE_STALE);

@@ -108,8 +108,8 @@ static int64_t missing_since_s(const holding *h)
     return h->causes == CAUSE_TORN_LOG || h->causes == CAUSE_UNHINTED ? h->since_s : 0;
 }
 
-/* Returns the earliest missing_since_s of all holdings that a pull for h completes, such as the
- * holdings of two power failures. */
+/* Returns the earliest time after which writes may be missing, among all incomplete ranges that a
+ * fetch for h completes, such as those of two power failures. 0 means any time. */
 static int64_t find_missing_since_s(const fetcher *x, const holding *h)
 {
     const keyspace_holdings *k = holdings_of(x->c, x->w->ks->name);
@@ -211,8 +211,8 @@ static bool are_rows_lost(const fetcher *x, const holding *h, const ring_piece *
     return key_ranges_subtract(due, x->survey->sourced, a).n;
 }
 
-/* Marks a piece as complete after its pull. Also records a loss if no replica had the rows, and an
- * unsourced range if the rows are on nodes that are not replicas. */
+/* Marks a subrange of a table as complete after it was fetched. Also records a loss if no replica
+ * had the rows, and an unsourced range if the rows are on nodes that are not replicas. */
 static void end_fetch(fetcher *x, const holding *h, const table *t, const ring_piece *p, arena *a)
 {
     const key_range k = p->range;

@@ -16,7 +16,8 @@ static int co_fn find_leftovers(const keyspace_work *w, key_ranges r)
 
 /* ---- kept ranges ---- */
 
-/* Forgets the kept ranges of a keyspace if they have no rows. */
+/* Searches the ranges of other nodes in which this node keeps leftover rows of a keyspace, and
+ * forgets those ranges if they have no rows. */
 static int co_fn inspect(const keyspace_work *w, void *arg)
 {
     (void)arg;
@@ -46,9 +47,9 @@ bool recovery_keeps_rows(const coordinator *c, const char *keyspace)
     return k && k->keeps_rows && record_overlaps(k, STATES(RANGE_KEPT), KEY_RANGE_ALL);
 }
 
-/* Resolves the stale ranges, and searches the kept ranges for rows. Returns 1 if it must be called
- * again. The search waits for a ring change to end, and then for the writes that were routed by the
- * old ring. */
+/* Deletes or accepts old rows in the ranges that this node has gained, and searches other nodes'
+ * ranges for leftover rows that it keeps. Returns 1 if it must be called again. The search waits
+ * for a ring change to end, and then for the writes that were routed by the old ring. */
 static int co_fn process_leftovers(coordinator *c, err_info *err)
 {
     const int r = recovery_has_any(c, RANGE_STALE) ? discard_stale(c, false, err) : 0;
@@ -103,8 +104,9 @@ static int co_fn check_leaving(const keyspace_work *w, void *arg)
                                 w->ks->name, unstreamed);
 }
 
-/* Retries for a while, because the record lags for a moment at each step of another node's ring
- * change. */
+/* Returns ERR_INVALID if this node is leaving with the only copies of rows that a peer has yet to
+ * fetch with a rebuild. Retries for a while, because the record lags for a moment at each step of
+ * another node's ring change. */
 int co_fn recovery_check_leaving(coordinator *c, err_info *err)
 {
     const int64_t deadline = env_mono_us(c->home) + LAG_MAX_US;

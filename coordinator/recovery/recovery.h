@@ -64,7 +64,8 @@ int co_fn recovery_hand_over_losses(coordinator *c, err_info *err);
  * rows. */
 int co_fn recovery_handle_lost_rows(void *arg, request *rq, const struct message *q, buf *reply);
 
-/* Whether the node has found rows of the keyspace in its kept ranges. */
+/* Whether the node has found leftover rows of the keyspace that it keeps because their owners may
+ * lack them (RANGE_KEPT). */
 bool recovery_keeps_rows(const coordinator *c, const char *keyspace);
 /* Returns ERR_INVALID if this node has the only copies of rows that a peer has yet to fetch with a
  * rebuild. */

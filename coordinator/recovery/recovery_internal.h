@@ -48,8 +48,8 @@ void co_fn fetch_loop(void *arg);
 void missed_writes_start(coordinator *c);
 /* Starts the task that deletes hints when writes need their disk space (hints_space.c). */
 void hints_space_start(coordinator *c);
-/* Deletes or accepts the old rows in the stale ranges. With needs_pending, returns ERR_CANCELLED if
- * a pending range must wait. */
+/* Deletes or accepts the rows that this node has from before it gained a range (RANGE_STALE). With
+ * needs_pending, returns ERR_CANCELLED if a pending range must wait. */
 int co_fn discard_stale(coordinator *c, bool needs_pending, err_info *err);
 void co_fn leftovers_loop(void *arg);
 void co_fn cleanup_loop(void *arg);

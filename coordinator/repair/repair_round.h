@@ -36,9 +36,8 @@ int co_fn repair_sync_replica(coordinator *c, request *rq, const endpoint *e, co
 
 /* repair_changes.c: like repair_compare, for the partitions that have changed since p->since. */
 int co_fn repair_changes(coordinator *c, const repair_part *p, repair_sums *sums, err_info *err);
-/* Like repair_compare, for the partitions that any replica may have received after since_s, by this
- * node's clock. It compares all partitions if since_s is 0, or if a replica cannot list its
- * changes. */
+/* Repairs only the partitions that any replica may have received after since_s, by this node's
+ * clock. It compares all partitions if since_s is 0, or if a replica cannot list its changes. */
 int co_fn repair_recent(coordinator *c, const repair_part *p, int64_t since_s, repair_sums *sums,
                         err_info *err);
 

@@ -70,8 +70,8 @@ void co_fn gathers_drain(coordinator *c)
         env_call(c->home, c->home->peers[i], drain_worker, c);
 }
 
-/* Waits, for at most a write timeout, until the gathers that are now open on this worker have
- * ended. */
+/* Waits, for at most a write timeout, until the gathers (sets of requests to replicas) that are now
+ * open on this worker have ended. */
 static void co_fn await_earlier(void *arg)
 {
     coordinator *c = arg;

@@ -38,6 +38,7 @@ typedef struct delivery_order {
 /* Which replicas have acknowledged each of the mutations. */
 typedef enum delivery_reach { REACHED_FEW, REACHED_QUORUM, REACHED_ALL } delivery_reach;
 
-/* Waits for all live replicas, at most for the write timeout. Repeats the write if the ring has
- * changed meanwhile. Sends nothing, and returns REACHED_FEW, if a mutation has no replica. */
+/* Sends a write to its replicas, and waits for all live ones, at most for the write timeout.
+ * Repeats the write if the ring has changed meanwhile. Sends nothing, and returns REACHED_FEW, if a
+ * mutation has no replica. */
 delivery_reach co_fn replicate_to_all(coordinator *c, request *rq, const delivery_order *o);

@@ -15,8 +15,9 @@ enum {
     FLOWS = DEFAULT_FLOWS + SHARE_LEVELS_MAX * LEVEL_FLOWS
 };
 
-/* Returns the flow of the running request. Set is_long for a large write, or for a request that
- * reads in many steps and was admitted before. */
+/* Returns the running request's flow: the number under which the read and write queues group
+ * requests of one table, consistency level and service level. Set is_long for a large write, or for
+ * a request that reads in many steps and was admitted before. */
 static inline unsigned flow_of(const uuid *table, consistency cl, bool is_long)
 {
     const uint64_t hash = hash_fast(uuid_bytes(table)) + 2 * (uint64_t)cl + is_long;

@@ -110,7 +110,8 @@ uint64_t coordinator_latency_sum_us(coordinator *c, request_kind kind)
     return sum;
 }
 
-/* Ignores the errors that the request itself causes, and refusals under overload. */
+/* Counts a failed operation by its cause. Ignores the errors that the request itself causes, and
+ * refusals under overload. */
 void request_stats_count_failure(coordinator *c, const env *e, request_kind kind, int code)
 {
     tally *by_cause = c->stats->workers[e->worker].failures[kind];
@@ -177,13 +178,14 @@ uint64_t coordinator_speculative_retries(coordinator *c, const uuid *table)
     return n;
 }
 
-/* Repairs run on the coordinator's home worker. */
+/* Counts an event of a table's repair job. Repairs run on the coordinator's home worker. */
 void request_stats_count_repair_job(coordinator *c, const uuid *table, repair_job_event event)
 {
     record_of(c, c->home->worker, table)->repair_jobs[event]++;
 }
 
-/* A table without a record has had no job. */
+/* Returns how often the event has occurred in the table's repair jobs. A table without a record has
+ * had no job. */
 uint64_t coordinator_repair_jobs(coordinator *c, const uuid *table, repair_job_event event)
 {
     pthread_mutex_lock(&c->stats->lock);

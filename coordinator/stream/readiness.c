@@ -26,7 +26,8 @@ const char *readiness_list_down(const ring *r, arena *a)
     return list_nodes(r, is_down, a);
 }
 
-/* A node that streams its lost data back appears down, but the operator must not start it. */
+/* Returns a text that names the replicas for which a ring change waits. A node that streams its
+ * lost data back appears down, but the operator must not start it. */
 const char *readiness_describe_awaited(const ring *r, const bool *is_awaited, const char *keyspaces,
                                        arena *a)
 {

@@ -6,8 +6,8 @@
 #pragma once
 #include "gossip/ring.h"
 
-/* The voters are the nodes that own tokens now, except a dead host that the change removes, which
- * may be NULL. */
+/* Whether the endpoint votes on a ring change. The voters are the nodes that own tokens now, except
+ * `removed`, a dead host that the change removes, which may be NULL. */
 bool readiness_has_vote(const endpoint *e, const uuid *removed);
 /* Returns advice for the case that most voters are permanently lost, in the arena, or "" if a
  * majority is up. */

@@ -76,8 +76,9 @@ static void release_lists(round_plan *p)
     p->plan.n = 0;
 }
 
-/* Expendable keyspaces such as system_traces have few replicas, and must not block a topology
- * change, unless it is the change of their own replication. */
+/* Returns the input for planning a keyspace's streams. Expendable keyspaces such as system_traces
+ * have few replicas, and must not block a topology change, unless it is the change of their own
+ * replication. */
 static stream_plan_input input_for(const stream_session *x, const keyspace *ks)
 {
     stream_plan_input q = {x->ring, ring_replication(x->ring, ks), x->goal, x->scope,
@@ -130,7 +131,8 @@ static void skip_ranges(stream_session *x, const table *t, const uuid *progress_
     x->last_skipped = t->in;
 }
 
-/* Counts a table that waits for replicas. The round's error message names those of the first. */
+/* Counts a table that cannot be streamed until replicas return. The round's error message names the
+ * replicas of the first such table. */
 static void note_waiting(stream_session *x, round_plan *p)
 {
     if (!p->waiting++)
@@ -385,8 +387,9 @@ typedef struct stream_gaps {
     key_ranges doubtful; /* gossip says that every replica may lack rows */
 } stream_gaps;
 
-/* Finds the gaps of a keyspace. A new replica that takes the place of a sound one needs no other
- * sender. */
+/* Returns the keyspace's ranges that streaming may have left incomplete, because a needed replica
+ * is missing or none is sound (a reliable source). A new replica that takes the place of a sound
+ * one needs no other sender. */
 static stream_gaps find_gaps(const stream_session *x, const ring *r, const keyspace *ks, arena *a)
 {
     const bool is_lost = x->goal == STREAM_LOST;
@@ -412,8 +415,9 @@ static stream_gaps find_gaps(const stream_session *x, const ring *r, const keysp
     return found;
 }
 
-/* In a removal or a replacement, a range without a sound replica has lost its rows. If a replica
- * may return, the fetch of the range decides that. */
+/* Records the keyspace's ranges that streaming has left incomplete, and any data loss. In a removal
+ * or a replacement, a range without a sound replica (a reliable source) has lost its rows. If a
+ * replica may return, the fetch of the range decides that. */
 static void co_fn record_gaps(const stream_session *x, ring *r, const schema *tables,
                               const keyspace *ks)
 {

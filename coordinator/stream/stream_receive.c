@@ -177,7 +177,8 @@ static int co_fn measure_job(stream_session *x, stream_job *j, request *rq)
     return 0;
 }
 
-/* Asks for the next page of the job's window, or for the first page of a new one. */
+/* Asks the sender for the next page of the job's window (the key range that it is exporting), or
+ * for the first page of a new one. */
 static int co_fn fetch_page(stream_session *x, stream_job *j, request *rq, window_page *ret)
 {
     bytes response;
@@ -192,9 +193,9 @@ static int co_fn fetch_page(stream_session *x, stream_job *j, request *rq, windo
 
 /* ---- files ---- */
 
-/* Publishes the SSTables of a window that ends at this key (null: with the job), and records the
- * progress. If the table was truncated meanwhile, they are discarded: this node receives the later
- * writes directly. */
+/* Adds the SSTables received for a key range to the table, and records the progress. The range ends
+ * at `end`, or with the job if that is null. If the table was truncated meanwhile, the SSTables are
+ * discarded: this node receives the later writes directly. */
 static int co_fn publish_window(stream_session *x, stream_job *j, intake *in, bytes end,
                                 err_info *err)
 {
@@ -213,7 +214,8 @@ static int co_fn publish_window(stream_session *x, stream_job *j, intake *in, by
     return r;
 }
 
-/* On an error, sets *ret_local if this node failed, and not if the sender did. */
+/* Fetches and stores the next page of a streaming job. On an error, sets *ret_local if this node
+ * failed, and not if the sender did. */
 static int co_fn receive_page(stream_session *x, stream_job *j, intake *in, request *rq,
                               bool *ret_local)
 {

@@ -198,7 +198,8 @@ static void co_fn serve_page(void *arg)
     put_window(w, x->result > 0 && !SURPRISE("a sender closes a stream window early"));
 }
 
-/* Waits until the limits allow the page that a call has made, and records the progress. */
+/* Waits until the stream throughput limits allow the call's page to be sent, and records the
+ * progress. */
 static int co_fn release_page(const window_call *x, env *e)
 {
     if (x->result < 0)
@@ -223,7 +224,8 @@ int co_fn stream_send_sections(void *arg, request *rq, const message *q, buf *re
 
 /* ---- for receivers of release 0.7.0 ---- */
 
-/* Each page of STREAM_ENTRIES is a whole window of merged entries. */
+/* Answers STREAM_ENTRIES with one page of merged entries. Each page is a whole export window, which
+ * is opened and closed here. */
 static void co_fn serve_entries(void *arg)
 {
     window_call *x = arg;

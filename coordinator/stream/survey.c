@@ -43,7 +43,8 @@ static held_ranges decode_answer(bytes body, arena *a)
     return in.bad ? (held_ranges){0} : x;
 }
 
-/* Returns what each endpoint holds. */
+/* Asks the other live members which ranges of the keyspace they hold, and returns the answers by
+ * endpoint. */
 static held_ranges *co_fn ask_members(coordinator *c, request *rq, ring *r, const keyspace *ks)
 {
     held_ranges *of = arena_array(rq->arena, held_ranges, r->n_endpoints);

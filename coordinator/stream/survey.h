@@ -28,9 +28,11 @@ typedef struct survey {
     key_ranges stranded; /* no replica is sound, but another node has rows or is silent */
 } survey;
 
-/* Asks all live members, and waits for their answers or a timeout. */
+/* Asks all other live members which ranges of the keyspace they hold, and returns their combined
+ * answers. Waits for them until a timeout. */
 survey co_fn survey_keyspace(coordinator *c, request *rq, ring *r, const keyspace *ks);
 
 struct message;
-/* The handler of RANGES_HELD. */
+/* Handles RANGES_HELD: answers which ranges of a keyspace this node owns, serves and may have rows
+ * in. */
 int survey_handle(void *arg, request *rq, const struct message *q, buf *reply);

@@ -42,9 +42,9 @@ __attribute__((noinline)) static int co_fn order_in_window(coordinator *c, reque
     return r;
 }
 
-/* Admits, orders and counts a write that has passed its checks and is not a transaction. An
- * internal write has size 0, and does not wait. A single node sends nothing, so it needs no
- * window. */
+/* Runs a write that has passed its checks and is not a transaction: admits it, applies it, and
+ * records its latency and any failure. An internal write has size 0, and does not wait. A single
+ * node sends nothing, so it needs no limit on the bytes in flight. */
 static inline int co_fn order_and_count(coordinator *c, request *rq, const write_request *w,
                                         size_t size, int64_t start_ns)
 {

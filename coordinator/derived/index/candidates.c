@@ -21,7 +21,7 @@ static void encode_key(const candidates *x, bytes partition_key, uint8_t part, b
     buf_bytes(out, rest);
 }
 
-/* Advances to a storage key, and frees it. */
+/* Skips the candidates before a storage key, and frees the key. */
 static void jump_to(candidates *x, buf *key)
 {
     advance_to(x, buf_view(key));
@@ -29,7 +29,8 @@ static void jump_to(candidates *x, buf *key)
     x->jumps++;
 }
 
-/* Advances to a key in a part of a partition. */
+/* Skips the candidates before the storage key that consists of a partition key, a marker such as
+ * PART_ROW, and `rest`. */
 static void advance_in(candidates *x, bytes partition_key, uint8_t part, bytes rest)
 {
     buf key = {0};
@@ -94,8 +95,9 @@ bool candidates_have_word_of(const candidates *iter, bytes key, const row *r, ar
     return false;
 }
 
-/* An intersected union marks nothing: its sources seek ahead, so `jumps` does not show where the
- * intersection has skipped their candidates. */
+/* Reports to storage that the index entries from `first` to `last` are stale. An intersected union
+ * marks nothing: its sources seek ahead, so `jumps` does not show where the intersection has
+ * skipped their candidates. */
 void co_fn candidates_mark_stale(candidates *iter, index_position first, index_position last)
 {
     buf from = {0}, to = {0};

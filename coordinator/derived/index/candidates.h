@@ -53,8 +53,8 @@ int co_fn candidates_next(candidates *x, arena *a, index_position *ret);
 /* Intersects the remaining candidates with another search, which skips most rows that do not match
  * both. */
 void candidates_intersect(candidates *iter, const term_search *terms);
-/* Whether the row contains the word that is looked up for a search for several words. If so, the
- * row's index entry is not stale. */
+/* Whether the row contains the one word by which a search for several words is looked up in the
+ * index. If so, the row's index entry is not stale. */
 bool candidates_have_word_of(const candidates *iter, bytes key, const row *r, arena *scratch);
 /* Reports to storage that the index entries of all rows from `first` to `last` are stale. No
  * candidate between the two may have been skipped, so `jumps` must have been equal for both. */

@@ -26,8 +26,8 @@ typedef struct index_plan {
     uint64_t stale; /* the number of the chosen clause's candidates that no longer matched it */
 } index_plan;
 
-/* Lists the clauses of the query `of`, whose matcher is not set, and chooses the one to read.
- * Returns ERR_IO if this node can serve none of them. */
+/* Plans an index read: lists the index clauses of the query `of`, and chooses the one whose index
+ * is read. The query's matcher is not set. Returns ERR_IO if this node can serve none of them. */
 int co_fn index_plan_make(index_plan *p, const index_query *of);
 /* Whether a row that matches the chosen clause also meets the other clauses. */
 bool index_plan_check_row(index_plan *p, const partition *in, const row *r, arena *a);

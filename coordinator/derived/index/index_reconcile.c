@@ -155,8 +155,9 @@ static int co_fn read_again(reconciling *x, bool only_whole)
     return r;
 }
 
-/* If a union has clauses on rows and on partitions, the first read of a partition's rows shows
- * whether the partition matches as a whole. */
+/* Reads the merged rows of an index read again by key, and keeps those that still match. If a union
+ * has clauses on rows and on partitions, the first read of a partition's rows shows whether the
+ * partition matches as a whole. */
 int co_fn index_reconcile_by_key(const index_query *q, const read_request *from,
                                  read_result *merged)
 {

@@ -170,8 +170,8 @@ static bytes partition_of_key(const index_scan *x, bytes key)
     return bytes_of(key.p, key_partition_length(x->q.cmd->partitioner, key));
 }
 
-/* Like candidates_next, but merges the candidate rows and partitions. A partition comes before its
- * rows. */
+/* Gets the next candidate in key order from the rows and the partitions that the indexes list, and
+ * returns like candidates_next. A partition comes before its rows. */
 static int co_fn next_candidate(index_scan *x, arena *a, index_position *ret)
 {
     bytes row_key, partition_key;
@@ -188,7 +188,8 @@ static int co_fn next_candidate(index_scan *x, arena *a, index_position *ret)
     return candidates_next(order > 0 ? x->rows : x->partitions, a, ret);
 }
 
-/* Like list_candidates, for the rows of a reversed read. */
+/* Appends the next candidate rows of a reversed read to *ret, in descending order. Returns 1 if
+ * more may follow. */
 static int list_backward(index_scan *x, index_rows *ret)
 {
     arena *a = x->q.rq->arena;
@@ -347,8 +348,8 @@ typedef struct scan_tally {
     size_t bytes, taken_bytes;
 } scan_tally;
 
-/* Checks the rows of a partition that was scanned. Returns false if the page is full before their
- * end. Only matches count for its size, so it ends where it would with the index. */
+/* Adds the matching rows of a scanned partition to the page. Returns false if the page is full
+ * before their end. Only matches count for its size, so it ends where it would with the index. */
 static bool take_scanned(index_scan *x, const partition *p, scan_tally *tally)
 {
     for (uint32_t i = 0; i < p->n_rows; i++) {

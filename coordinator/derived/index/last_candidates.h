@@ -18,8 +18,8 @@ typedef struct last_candidates {
     bool has_been_started; /* a listing has moved the lookups */
 } last_candidates;
 
-/* Lists the next batch of candidates that sort before `before`, which must not grow from call to
- * call. A null `before` means no bound. */
+/* Reads the next batch of index entries that sort before `before`, and keeps the last ones for a
+ * reversed read. `before` must not grow from call to call. A null `before` means no bound. */
 int co_fn last_candidates_list(last_candidates *tail, candidates *from, bytes before,
                                arena *scratch);
 /* Returns the greatest listed clustering before `before`, in the arena. Call it only while
