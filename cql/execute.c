@@ -165,8 +165,9 @@ static inline int co_fn check_access(exec *x, const statement *s)
     return r;
 }
 
-/* Runs the preparations that few statements need, so that the others pay for only one test: the
- * check for a running restore, or USING TIMEOUT. x is bound to the statement's values. */
+/* Fails if a restore has not finished loading the statement's table, or else applies USING TIMEOUT.
+ * Few statements need either, so the others pay for only one test. x is bound to the statement's
+ * values. */
 __attribute__((noinline)) static int co_fn run_rare_steps(exec *x, const statement *s)
 {
     return s->closed ? restoring_check(s->schema, s->closed, x->rq.err) : exec_apply_timeouts(x, s);

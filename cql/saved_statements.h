@@ -18,5 +18,6 @@ typedef struct saved_statements saved_statements;
 /* Loads the saved statements into the cache, and starts saving its changes. Call it before the
  * first request. The directory must outlive the result. */
 saved_statements *co_fn saved_statements_open(cql *q, env *e, const char *directory);
-/* Saves the last changes. NULL is fine; returns NULL. */
+/* Saves the last changes of the prepared statement cache, and frees x. NULL is fine; returns
+ * NULL. */
 saved_statements *co_fn saved_statements_close(saved_statements *x);

@@ -412,13 +412,14 @@ static int declare_drop_trigger(declaration *d)
     return need_superuser(d);
 }
 
-/* Only a superuser may change service levels, as in ScyllaDB. */
+/* Declares that a statement which changes service levels needs a superuser, as in ScyllaDB. */
 static int declare_service_level(declaration *d)
 {
     return need_superuser(d);
 }
 
-/* A user may see the levels of its own roles. */
+/* Declares the rights that a statement needs to list service levels. A user may see the levels of
+ * its own roles. */
 static int declare_list_service_levels(declaration *d)
 {
     const bytes role = d->ast->list_service_levels->role;

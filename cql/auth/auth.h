@@ -241,8 +241,9 @@ typedef struct external_role {
     const char *refusal; /* the reason, for the log; may be NULL */
     bool is_undecided;   /* the service has failed */
 } external_role;
-/* Asks auth_params.external about a name that has no stored password. A refusal is not an error.
- * Errors: ERR_UNAVAILABLE if the service fails, and ERR_ROLES_UNREADABLE. */
+/* Asks the external identity services (LDAP or tokens) which role a login gets, for a name that has
+ * no stored password. A refusal is not an error. Errors: ERR_UNAVAILABLE if the service fails, and
+ * ERR_ROLES_UNREADABLE. */
 int co_fn external_find_role(cql *q, request *rq, const login_attempt *attempt, external_role *ret);
 /* Turns the error of a read of system_auth into ERR_ROLES_UNREADABLE. */
 int login_cannot_authenticate(request *rq);

@@ -83,8 +83,8 @@ static int co_fn create(cql *q, request *rq)
     return r;
 }
 
-/* Writes the role's partition to every node. Its tombstone gets the latest deletion time, which no
- * compaction ever reaches. */
+/* Writes the default role's partition to every node. Its tombstone gets the latest deletion time,
+ * which no compaction ever reaches. */
 static int co_fn spread(cql *q, request *rq, const read_result *stored, consistency cl)
 {
     static const read_result nothing;
@@ -197,7 +197,8 @@ static void co_fn keep_once(void *arg)
     arena_done(&a);
 }
 
-/* Calls keep_once periodically until the stop. */
+/* Periodically checks the default role's replicas and its password (keep_once), until the node
+ * stops. */
 static void co_fn keep(void *arg)
 {
     keeper k = *(keeper *)arg;

@@ -56,9 +56,9 @@ static int co_fn find_by_token(cql *q, request *rq, const login_attempt *attempt
     return 0;
 }
 
-/* Only a name that is bound to a role is checked against the directory. Other roles have no
- * password either, such as the roles of certificates, and a person of the same name must not get
- * them. */
+/* Finds the role of a login through the LDAP directory or a token. Only a name that is bound to a
+ * role is checked against the directory. Other roles have no password either, such as the roles of
+ * certificates, and a person of the same name must not get them. */
 int co_fn external_find_role(cql *q, request *rq, const login_attempt *attempt, external_role *ret)
 {
     const external_logins *services = q->auth->params.external;

@@ -29,7 +29,8 @@ void level_cache_done(auth *a)
         free(a->levels.rates[i].level);
 }
 
-/* Returns the rate of a level, or an unused one if `level` is NULL. NULL: there is none. */
+/* Returns the rate limiter of a service level, or an unused one if `level` is NULL. Returns NULL if
+ * there is none. */
 static level_rate *find_rate(level_cache *cache, const char *level)
 {
     for (level_rate *r = cache->rates; r < cache->rates + SHARE_LEVELS_MAX; r++)
@@ -92,8 +93,8 @@ static void release_paused(auth *a, const env *e)
             token_bucket_reset(&a->levels.rates[i].bucket, e);
 }
 
-/* Replaces the cached copy, unless a read that began later has done so. Returns the copy to
- * free. */
+/* Replaces the cached copy of the service levels, unless a read that began later has done so.
+ * Returns the copy to free. */
 static level_copy *install(cql *q, const env *e, level_copy *copy)
 {
     level_cache *cache = &q->auth->levels;
@@ -180,8 +181,8 @@ role_level co_fn level_cache_resolve(cql *q, env *e, const roles *held, arena *m
     return level;
 }
 
-/* The table is read before the rights expire, so that no role's rights are renewed from the old
- * copy. */
+/* Reloads the service levels, and expires all cached rights. The table is read before the rights
+ * expire, so that no role's rights are renewed from the old copy. */
 void co_fn level_cache_note_change(cql *q, env *e)
 {
     refresh(q, e, NO_DEADLINE);

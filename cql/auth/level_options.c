@@ -33,7 +33,8 @@ const type *level_option_type(level_option o)
     return type_native(forms[o].type);
 }
 
-/* The number that a column's value stands for, or 0 if there is none. */
+/* Returns the number that the stored value of a service level's option stands for, or 0 if there is
+ * none. */
 static int64_t number_of(level_option o, bytes stored)
 {
     enum { MONTHS, DAYS, NANOSECONDS };
@@ -78,7 +79,8 @@ const char *level_option_literal(level_option o, uint32_t value, arena *a)
                  : "null";
 }
 
-/* As in ScyllaDB, any value may be in quotes, also null. */
+/* Parses a literal as the value of a service level's option. As in ScyllaDB, any value may be in
+ * quotes, also null. */
 int level_option_parse(level_option o, const ast_term *literal, arena *a, uint32_t *ret,
                        err_info *err)
 {

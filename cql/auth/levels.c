@@ -74,8 +74,8 @@ const level_attachment *levels_find_attachment(const service_levels *all, const 
                               : NULL;
 }
 
-/* If levels have equal values, the source is the level of the role itself or of the nearest granted
- * role. */
+/* Returns the service level options in effect for these roles. If levels have equal values, the
+ * source is the level of the role itself or of the nearest granted role. */
 role_level levels_combine(const service_levels *all, const roles *held, arena *a)
 {
     role_level best = {0};
@@ -124,8 +124,9 @@ int co_fn levels_delete(cql *q, const request *rq, const char *kind, const char 
                       VALUES(values), NULL);
 }
 
-/* Deletes only an attachment that exists. Most roles have none, and would leave a tombstone in the
- * partition that all nodes read. */
+/* Detaches the service level from a role that is dropped. It deletes only an attachment that
+ * exists. Most roles have none, and would leave a tombstone in the partition that all nodes
+ * read. */
 int co_fn levels_drop_role(cql *q, const request *rq, const char *role)
 {
     service_levels all;

@@ -34,7 +34,8 @@ enum { WORKLOAD_BATCH = 1, WORKLOAD_INTERACTIVE };
 /* Returns the option's name in statements, which is also the name of its column. */
 const char *level_option_name(level_option o);
 const type *level_option_type(level_option o);
-/* Converts a literal of a statement. ERR_INVALID says which values the option takes. */
+/* Parses a literal as the value of a service level's option. ERR_INVALID says which values the
+ * option takes. */
 int level_option_parse(level_option o, const ast_term *literal, arena *a, uint32_t *ret,
                        err_info *err);
 /* Convert an option to and from its column's value. An invalid stored value counts as not set. */
@@ -85,15 +86,17 @@ typedef struct role_level {
     share_class class;    /* of the level that sets the shares */
     token_bucket *bucket; /* of the level that sets the rate; NULL: there is no rate */
 } role_level;
-/* Combines the levels of these roles. The names are copied to `a`. */
+/* Returns the options in effect for these roles: for each option, the smallest value that one of
+ * their service levels sets. The names are copied to `a`. */
 role_level levels_combine(const service_levels *all, const roles *held, arena *a);
 
 /* ---- the node's copy (level_cache.c) ---- */
-/* Like levels_combine, but uses the node's cached copy, which it refreshes when due. It never
- * fails, and waits only briefly: if system_auth cannot be read, it uses the last copy, or none. */
+/* Returns the service level options in effect for these roles, from the node's cached copy of the
+ * levels, which it refreshes when due. It never fails, and waits only briefly: if system_auth
+ * cannot be read, it uses the last copy, or none. */
 role_level co_fn level_cache_resolve(cql *q, env *e, const roles *held, arena *a);
-/* Refreshes the cached copy and expires all cached rights. Call it after a statement has changed
- * the table. */
+/* Reloads the node's cached copy of the service levels, and expires all cached rights. Call it
+ * after a statement has changed the table. */
 void co_fn level_cache_note_change(cql *q, env *e);
 void level_cache_done(auth *a);
 

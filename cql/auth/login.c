@@ -202,8 +202,8 @@ static int co_fn enter_role(cql *q, request *rq, bytes name, const credentials *
                              : refuse_role(rq, name);
 }
 
-/* A name that an external service refuses is treated like an unknown name, so it gets the error and
- * the delay of a wrong password. */
+/* Logs in with a name and a password. A name that an external service refuses is treated like an
+ * unknown name, so it gets the error and the delay of a wrong password. */
 int co_fn cql_attempt_login(cql *q, request *rq, const login_attempt *attempt, user **ret)
 {
     login l = {.q = q, .rq = rq, .attempt = attempt};

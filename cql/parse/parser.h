@@ -145,7 +145,7 @@ ast_role *parser_role(parser *p, bytes name, bool user);
 /* Of the role: an option is given; was it before? */
 void parser_role_option(parser *p, bool before, const char *option);
 ast_ident parser_permission(parser *p, bytes token);
-/* Ends a statement on service levels. */
+/* Stores a parsed statement on service levels as the parser's result. */
 void parser_level(parser *p, ast_service_level s);
 ast_grant_role *parser_roles(parser *p, ast_kind kind, bytes role, bytes grantee);
 const ast_statement *parser_nested(parser *p, ast_kind kind, const void *statement);

@@ -15,7 +15,8 @@
 int foreign_property(ddl_step *s, const char *name, const ast_term *value);
 /* Replaces the foreign classes and keys in the map of a table's property. */
 int foreign_translate_map(ddl_step *s, const char *property, options *map);
-/* Reads a replication map, which may have a foreign class, no class, or lists of racks. */
+/* Parses a keyspace's replication map, and translates the forms of other databases: their strategy
+ * classes, a missing class, or lists of racks. */
 int foreign_read_replication(ddl_step *s, const ast_term *value, options *ret);
 /* Whether these are properties as ScyllaDB or DataStax Enterprise print them. Cassandra refuses
  * such a statement, so the rules of those products may apply to the rest of it. */

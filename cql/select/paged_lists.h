@@ -12,7 +12,8 @@
 paged_lists *paged_lists_new(size_t bytes_max);
 paged_lists *paged_lists_free(paged_lists *all);
 
-/* Returns a reference to the kept statement with this text, or NULL. */
+/* Returns a reference to the statement with this text if it was saved between the pages of a query,
+ * or else NULL. */
 statement *paged_lists_statement(paged_lists *all, const char *keyspace, bytes text);
 /* Copies the keys and slices that are kept for the query into s. Returns false if none are. */
 bool paged_lists_load(selection *s);

@@ -118,8 +118,9 @@ static int co_fn read_together(selection *s, request *rq, unsigned n)
     return r < 0 ? r : coordinate_reads(x->q->c, rq, all, n, h->results);
 }
 
-/* Like read_together, but after a failure it reads the cursor's partition alone. The failure may
- * concern a partition that the page does not need, or the memory of all reads together. */
+/* Reads n partitions at the same time, from the cursor's partition on. After a failure other than a
+ * timeout, it reads the cursor's partition alone. The failure may concern a partition that the page
+ * does not need, or the memory of all reads together. */
 static int co_fn try_together(selection *s, unsigned n)
 {
     request rq = s->x->rq;

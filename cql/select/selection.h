@@ -80,7 +80,8 @@ int co_fn selection_end(selection *s);
 /* ---- slice_window.c ---- */
 /* Whether the command reads so many slices of one partition that a page may need only some. */
 bool slice_window_applies(const read_command *c);
-/* Like coordinate_read, but sends the replicas only the slices that the page reaches. */
+/* Reads a page of one partition, like coordinate_read, but sends the replicas only the clustering
+ * slices that the page reaches. */
 int co_fn slice_window_read(coordinator *c, request *rq, const read_request *q, read_result **ret);
 
 /* ---- thresholds.c ---- */

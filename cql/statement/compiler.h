@@ -34,8 +34,8 @@ typedef struct compiler {
 int co_fn statement_parse(const request *rq, bytes text, arena *a, const ast_statement **ret);
 
 /* Finds the table that a statement names. Returns ERR_INVALID if no keyspace is given, or the
- * keyspace or table does not exist. A table that a restore keeps closed is noted in c->closed: the
- * statement can be prepared, but does not run. */
+ * keyspace or table does not exist. A table that a restore has not finished loading is noted in
+ * c->closed: the statement can be prepared, but does not run. */
 int compile_table(compiler *c, const ast_name *name, const table **ret);
 /* Like compile_table, for a write. Returns ERR_UNAUTHORIZED for system keyspaces. */
 int compile_writable_table(compiler *c, const ast_name *name, const table **ret);

@@ -166,8 +166,8 @@ static bool has_pivots(const schema *s)
     return pivots;
 }
 
-/* Returns the provider of a stored table whose rows clients see in another form, or NULL if the
- * table has none. */
+/* Returns the function that generates a stored table's rows in the form that clients see, or NULL
+ * if clients see the stored form. */
 static virtual_fn *find_shown(const schema *s, const table *t)
 {
     if (strcmp(t->keyspace, "system_schema") != 0)

@@ -7,8 +7,8 @@
 #pragma once
 #include "cql/statement/exec.h"
 
-/* Whether a provider answers instead of storage: the table is virtual, or is a schema table whose
- * rows clients see in another form than the stored one. */
+/* Whether the table's rows come from a function and not from storage: the table is virtual, or is a
+ * schema table whose rows clients see in another form than the stored one. */
 bool virtual_answers(const exec *x, const table *t);
 /* The answer that storage would give. */
 int co_fn virtual_read(exec *x, const table *t, const read_command *cmd, arena *a,

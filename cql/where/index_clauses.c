@@ -163,8 +163,8 @@ static int co_fn bind_lookups(const binding *b, const index_union *u, lookups *r
 
 /* ---- the clauses of a read ---- */
 
-/* Adds the union as a further clause, unless it has too many lookups. A replica cannot read rows
- * and whole partitions together in descending order. */
+/* Adds a union of index lookups to the read command as a further index clause, unless it has too
+ * many lookups. A replica cannot read rows and whole partitions together in descending order. */
 static int co_fn bind_union(binding *b, const index_union *u)
 {
     lookups all;
@@ -191,8 +191,8 @@ static bool is_upgraded(const exec *x)
     return coordinator_all_run(x->q->c, x->rq.env, RELEASE_0_8);
 }
 
-/* Whether to read without the unions: for a single row, before all nodes are upgraded, or if the
- * statement may filter and a guardrail would refuse the unions. */
+/* Whether to read without the unions of index lookups for IN and OR: for a single row, before all
+ * nodes are upgraded, or if the statement may filter and a guardrail would refuse the unions. */
 static bool skips_unions(const restrictions *w, const exec *x)
 {
     const guardrails *g = guards_of_read(x, w->table->keyspace);
@@ -220,8 +220,8 @@ static int co_fn bind_unions(const restrictions *w, binding *b)
                            INDEX_UNION_MAX);
 }
 
-/* Release 0.7.0 cannot read an index in descending order, so until all nodes are upgraded, a
- * reversed read filters the partition. */
+/* Sets the read command's index clauses from the restrictions. Release 0.7.0 cannot read an index
+ * in descending order, so until all nodes are upgraded, a reversed read filters the partition. */
 int co_fn index_clauses_bind(const restrictions *w, exec *x, read_command *cmd, bool *ret_nothing)
 {
     binding b = {x, w->table->in, cmd, .most = 1};

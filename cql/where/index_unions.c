@@ -3,7 +3,8 @@
 #include "cql/where/usable_indexes.h"
 #include "model/index/vector_options.h"
 
-/* Finds the union for a condition on one column. IN has a lookup for each value. */
+/* Finds the union of index lookups for a condition on one column. IN has a lookup for each
+ * value. */
 static union_choices find_column_unions(const table *t, const restriction *r)
 {
     restriction one = *r;
@@ -41,8 +42,8 @@ static bool has_sai_on_column(const table *t, const conjunction *b, const restri
     return false;
 }
 
-/* Finds the unions for one branch of an OR. A matching row meets each of the branch's conditions,
- * so the union of any one condition finds it. */
+/* Finds the unions of index lookups for one branch of an OR. A matching row meets each of the
+ * branch's conditions, so the union of any one condition finds it. */
 static union_choices find_branch_unions(const table *t, const conjunction *b, arena *a)
 {
     union_choices all = {.is_sai = true, .is_allowed = true};

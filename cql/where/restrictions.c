@@ -408,7 +408,8 @@ static const char *find_extension(const restriction *r)
                : NULL;
 }
 
-/* Finds the indexes whose rules apply to the restrictions of a SELECT. */
+/* Sets for each restriction of a SELECT the index whose analyzer decides what matches. Fails if the
+ * operator ':' has no such index. */
 static int apply_index_rules(where *w)
 {
     for (restriction *r = w->all; r < w->all + w->n; r++) {
@@ -678,7 +679,8 @@ static unsigned place_index(where *w, restrictions *ret)
 
 /* ---- unions for IN and OR ---- */
 
-/* Adds a restriction's union. Returns whether it would need no ALLOW FILTERING on its own. */
+/* Appends to `all` the union of index lookups that answers a restriction. Returns whether the
+ * restriction would need no ALLOW FILTERING on its own. */
 static bool add_unions(const where *w, const restriction *r, index_union *all, unsigned *n)
 {
     const union_choices found = restriction_find_unions(w->t, r, w->c->rq.arena);
@@ -687,9 +689,9 @@ static bool add_unions(const where *w, const restriction *r, index_union *all, u
     return found.is_allowed;
 }
 
-/* Finds the unions for the remaining IN and OR restrictions. With the partition key and ALLOW
- * FILTERING, an IN stays a filter, which costs less in a small partition. is_sai means that SAI
- * answers all conditions. */
+/* Finds the unions of index lookups for the remaining IN and OR restrictions. With the partition
+ * key and ALLOW FILTERING, an IN stays a filter, which costs less in a small partition. is_sai
+ * means that SAI answers all conditions. */
 static void place_unions(where *w, restrictions *ret, unsigned n_left, bool is_sai)
 {
     if (w->allow_filtering && ret->key_complete && !ret->index && !w->n_ors)
