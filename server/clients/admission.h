@@ -16,8 +16,9 @@ admission *admission_free(admission *a);
 /* False: one too many. ret_refused counts refusals so far, for a log that is not flooded. */
 bool admission_enter(admission *a, const char *ip, uint64_t *ret_refused);
 void admission_leave(admission *a, const char *ip);
-/* Like admission_enter and admission_leave, for a connection whose client address a load balancer
- * has yet to send. It counts only towards the total. */
+/* Count a connection in and out while a load balancer has yet to send its client's address. It
+ * counts only toward the total limit. Entering returns false at that limit, and sets *ret_refused
+ * as admission_enter does. */
 bool admission_enter_unnamed(admission *a, uint64_t *ret_refused);
 void admission_leave_unnamed(admission *a);
 /* Of the requests of an address; until the last connection from there has left. */

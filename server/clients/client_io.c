@@ -68,8 +68,8 @@ int co_fn client_wait(connection *c, size_t n, bool trusted)
     return stream_wait(c->stream, n, client_idle_deadline(w));
 }
 
-/* A message that took the budget's reserve for lack of shared memory yields it while waiting, so
- * that large reads can use it. */
+/* Waits for n bytes of input in the middle of a message. A message that took the memory budget's
+ * reserve for lack of shared memory yields it while waiting, so that large reads can use it. */
 int co_fn client_wait_more(connection *c, size_t n, transfer *t, uint64_t received)
 {
     int64_t idle = client_idle_deadline(c->worker);

@@ -2,9 +2,10 @@
 
 #include "cql/auth/levels.h"
 
-/* Tries the bucket before throttle_request does, so that only a throttled request pays for
- * formatting the limit's name. The level must not be used after the pause, during which the user's
- * rights may be replaced. */
+/* Pauses the request until the rate limit of its user's service level allows it. It tries the token
+ * bucket before throttle_request does, so that only a throttled request pays for formatting the
+ * limit's name. The level must not be used after the pause, during which the user's rights may be
+ * replaced. */
 int co_fn level_await_rate(throttle how, request *rq, const char **ret_warning)
 {
     const role_level *level = rq->user ? user_level(rq) : NULL;
@@ -16,8 +17,9 @@ int co_fn level_await_rate(throttle how, request *rq, const char **ret_warning)
     return throttle_request(&how, rq, ret_warning);
 }
 
-/* The level's timeout is a default for USING TIMEOUT. It must stay out of request_limit.timeout_us,
- * by which the read queue decides whether the reads of all clients are slow. */
+/* Applies the options of the user's service level to the request. The level's timeout is a default
+ * for USING TIMEOUT. It must stay out of request_limit.timeout_us, by which the read queue decides
+ * whether the reads of all clients are slow. */
 void level_apply(request *rq)
 {
     const role_level *level = rq->user ? user_level(rq) : NULL;

@@ -9,8 +9,9 @@
 #pragma once
 #include "server/clients/throttle.h"
 
-/* Calls throttle_request with the rate limit of the user's service level. It fills in the bucket
- * and the name of `how`. */
+/* Pauses the request until the rate limit of its user's service level allows it, and returns like
+ * throttle_request. It fills in the token bucket and the name of `how`. */
 int co_fn level_await_rate(throttle how, request *rq, const char **ret_warning);
-/* Gives the request the level's shares, timeout and workload type. The timeout begins now. */
+/* Gives the request the shares, timeout and workload type of its user's service level. The timeout
+ * begins now. */
 void level_apply(request *rq);

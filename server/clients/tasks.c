@@ -93,7 +93,8 @@ void tasks_done(worker *w)
     w->n_idle_tasks = 0;
 }
 
-/* The first waiter goes on after a short time, in case the running requests are stalled. */
+/* Waits until the worker may start another request, and returns the time waited. The first waiter
+ * goes on after a short time, in case the running requests are stalled. */
 int64_t co_fn tasks_wait_for_start(worker *w)
 {
     enum { PATIENCE_US = 5000 };

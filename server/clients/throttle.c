@@ -20,8 +20,9 @@ static bool is_interrupted(const token_waiter *x)
     return x->throttle->bucket->resets != x->resets || x->throttle->client->closing;
 }
 
-/* The memory line's callback, which wakes the waiter if it is interrupted. Returns false, because
- * the waiter takes no memory and need not delay the waiters behind it. */
+/* Wakes a request that a rate limit has paused if its token bucket was reset or its connection is
+ * closing. It is a callback of the memory budget's wait queue. Returns false, because the waiter
+ * takes no memory and need not delay the waiters behind it. */
 static bool wake_if_interrupted(memory_waiter *w)
 {
     token_waiter *x = container_of(w, token_waiter, waiter);

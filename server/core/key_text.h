@@ -10,6 +10,7 @@ const char *key_text(arena *a, const table *t, bytes key);
 const char *key_text_logged(const config *c, arena *a, const schema *s, const table *t, bytes key);
 /* Formats the key as a CQL condition, such as "k = 1 AND l = 'a'". */
 const char *key_condition(arena *a, const table *t, bytes key);
-/* The reverse of key_text. Any value may contain ':', as a timestamp does. ERR_INVALID: the text is
- * no key of the table, or stands for several. */
+/* Parses a partition key from its values joined by ':', as key_text prints them. Any value may
+ * contain ':', as a timestamp does. ERR_INVALID: the text is no key of the table, or stands for
+ * several. */
 int key_from_text(arena *a, const table *t, const char *text, bytes *ret, err_info *err);

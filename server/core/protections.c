@@ -39,7 +39,7 @@ const protection protections[] = {
     {NULL},
 };
 
-/* Returns the protection with this key in cassandra.yaml, or NULL if there is none. */
+/* Returns the security setting with this key in cassandra.yaml, or NULL if there is none. */
 static const protection *protection_of(const char *key)
 {
     const protection *p = protections;
@@ -81,8 +81,8 @@ const char *protections_find(const char *text, const protection *p, arena *a)
     return arena_str(a, bytes_of(value, strcspn(value, "\n")));
 }
 
-/* Compares two texts from protections_text. Returns a bit for each subject whose change may be part
- * of a rolling change. */
+/* Compares two lists of security settings from protections_text. Returns a bit for each subject,
+ * such as logins, whose change may be part of a rolling change. */
 static unsigned find_changed_subjects(const char *before, const char *now, arena *a)
 {
     unsigned changed = 0, opened = 0;

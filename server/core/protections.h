@@ -29,11 +29,12 @@ typedef struct protection {
 /* All protections, grouped by subject. A NULL key ends the array. */
 extern const protection protections[];
 
-/* Lists the protections that differ from their defaults, as lines of the form "key: value". */
+/* Lists the security settings that differ from their defaults, as "key: value" lines. */
 const char *protections_text(const config *c, arena *a);
-/* Returns the value of a protection in a text from protections_text, or NULL if it has its default.
- * Any release may have written the text. */
+/* Returns the value of a security setting in a text from protections_text, or NULL if it has its
+ * default. Any release may have written the text. */
 const char *protections_find(const char *text, const protection *p, arena *a);
-/* Sets n->protections_change, and stores the protections if they differ from those of the last
- * start. A failure only makes the next start see the change again. */
+/* Stores the security settings if they differ from those of the last start, and sets
+ * n->protections_change to when and what they last changed. A failure only makes the next start see
+ * the change again. */
 void co_fn protections_record(node *n);

@@ -114,7 +114,8 @@ static bool scan_value(scanner *s, const type *t, bytes *ret)
            type_validate(t, *ret, &err) >= 0;
 }
 
-/* Parses in a scratch arena and copies only the result, because a caller may try many texts. */
+/* Parses the literal of a collection, tuple, user type or vector. It works in a scratch arena and
+ * copies only the result, because a caller may try many texts. */
 bool value_from_literal(arena *a, const type *t, bytes text, bytes *ret)
 {
     arena scratch;

@@ -101,7 +101,8 @@ static void remember(directory *d, check *c)
     d->n_remembered++;
 }
 
-/* Returns a running check or a valid verdict, or NULL. */
+/* Returns the cached password check for this key if it is still running or its result has not
+ * expired, and otherwise NULL. */
 static check *recall(directory *d, const password_digest *key)
 {
     check *c = map_get(&d->by_key, key_of(key));

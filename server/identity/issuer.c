@@ -187,8 +187,8 @@ static int verify(issuer *i, const token *t, err_info *err)
     return r;
 }
 
-/* Checks the claims before the signature, so that another issuer's token causes no load of the
- * keys. */
+/* Verifies a JSON Web Token, and returns its identity. It checks the claims before the signature,
+ * so that another issuer's token causes no load of the keys. */
 int co_fn issuer_check(issuer *i, const request *rq, bytes text, bytes *ret_identity)
 {
     const config *c = i->config;

@@ -174,7 +174,8 @@ static int co_fn ask(ldap_servers *s, ldap_server *server, bytes name, bytes pas
 
 /* ---- all servers ---- */
 
-/* A refusal of search_dn ends the check, so that no check causes more than one failed bind. */
+/* Checks a name and a password against the LDAP servers in turn. A refusal of search_dn ends the
+ * check, so that no check causes more than one failed bind. */
 int co_fn ldap_servers_check(ldap_servers *s, bytes name, bytes password, err_info *err)
 {
     const size_t first = s->preferred;
@@ -195,7 +196,8 @@ int co_fn ldap_servers_check(ldap_servers *s, bytes name, bytes password, err_in
                    server->failure.text);
 }
 
-/* The probe has no password, so the engine never binds as a person, even if one has this name. */
+/* Tests whether the LDAP servers that have failed work again. The probe has no password, so the
+ * engine never binds as a person, even if one has this name. */
 void co_fn ldap_servers_probe(ldap_servers *s)
 {
     err_info ignored = {0};

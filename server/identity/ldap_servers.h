@@ -28,7 +28,7 @@ void co_fn ldap_servers_probe(ldap_servers *s);
 /* Whether the caller may run several checks at once. That needs a search_dn that was accepted more
  * recently than it was refused. */
 bool ldap_servers_allow_concurrency(const ldap_servers *s);
-/* Ends the pauses after refusals of search_dn. */
+/* Lets the servers that have refused the bind as search_dn be asked again at once. */
 void ldap_servers_forget(ldap_servers *s);
 /* Appends the status of each server to `to`, with its strings in the arena. */
 void ldap_servers_list(const ldap_servers *s, arena *a, service_statuses *to);

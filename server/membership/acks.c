@@ -146,8 +146,8 @@ static const transition_absent *find_absent(const membership *m, const uuid *hos
     return NULL;
 }
 
-/* Returns a missing node that is not declared dead, or NULL. With `only_new`, skips the nodes that
- * have already been waited for. */
+/* Returns a node whose acknowledgment is missing and that is not declared dead, or NULL. With
+ * `only_new`, skips the nodes that have already been waited for. */
 static const endpoint *find_missing(const ack_round *x, bool only_new)
 {
     for (unsigned i = 0; i < x->ring->n_endpoints; i++) {
@@ -267,8 +267,9 @@ static void update_absent(membership *m, const ack_round *x)
     memcpy(m->absent, now, n * sizeof *now);
 }
 
-/* Returns 1 to try again. Fails for too many down nodes only after ring_delay, so that a caller
- * that retries does not spin, and the operator can force a removal meanwhile.
+/* Asks all nodes once to acknowledge the topology change. Returns 0 if the change may go on, and 1
+ * to try again. Fails for too many down nodes only after ring_delay, so that a caller that retries
+ * does not spin, and the operator can force a removal meanwhile.
  *
  * A removal or a replacement goes on with too few sources, because the missing nodes may be lost
  * too. The ranges that they share then stay incomplete on its receivers. */

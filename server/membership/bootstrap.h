@@ -24,7 +24,8 @@ int co_fn bootstrap_run(node *n, err_info *err);
  * often lists every node. */
 bool bootstrap_is_seed(const node *n);
 
-/* A node that enters a ring with tables or roles and does not stream announces that by gossip until
- * it is rebuilt, because its neighbors may hold the only replicas of its rows. */
+/* Makes this node a member without streaming. If the ring has tables or roles, the node announces
+ * the skipped streaming by gossip until it is rebuilt, because its neighbors may hold the only
+ * replicas of its rows. */
 int co_fn bootstrap_skip(node *n, err_info *err); /* records that the node has joined */
 int co_fn bootstrap_load(node *n, err_info *err);

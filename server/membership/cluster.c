@@ -167,8 +167,9 @@ static void take_change(void *arg, const gossip_change *c)
 
 /* ---- opening ---- */
 
-/* Whether a client has changed a role through this node, which gives the ring a history at once.
- * founding_check_history finds the roles only once a second, and only on their replicas. */
+/* Whether a client has changed a role through this node, which at once marks the ring as used (it
+ * has a history, see gossip.h). founding_check_history finds the roles only once a second, and only
+ * on their replicas. */
 static bool has_history(void *arg)
 {
     const node *n = arg;

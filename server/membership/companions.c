@@ -143,9 +143,9 @@ static bool is_new(const endpoint *e)
     return e->status == ENDPOINT_JOINING && !e->placed;
 }
 
-/* Whether the endpoint may join as a companion in this change. A node with a duplicate token may
- * not, and refuses to join once the token's other owner has joined. A node that needs replicas
- * which are down may not either, so that it delays no other node. */
+/* Whether the endpoint may join the ring in this change too, along with the node that leads it. A
+ * node with a duplicate token may not, and refuses to join once the token's other owner has joined.
+ * A node that needs replicas which are down may not either, so that it delays no other node. */
 static bool may_join_too(const membership *m, const ring *r, const transition *t, const endpoint *e)
 {
     bool may = is_new(e) && intent_of(m, e) == INTENT_JOIN;

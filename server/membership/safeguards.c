@@ -169,7 +169,8 @@ static void co_fn end_node(void *arg)
         node_retire(n, NULL);
 }
 
-/* Stores the refusal, waits until the node has left NODE_ANNOUNCED, and then spawns end_node. */
+/* Stops a node that must not stay in its ring: stores the reason, waits until the node has left
+ * NODE_ANNOUNCED, and then spawns end_node. */
 static void co_fn act_on_refusal(safeguards *s)
 {
     const node *n = s->node;

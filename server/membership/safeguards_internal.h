@@ -92,8 +92,9 @@ void co_fn checkpoint_write(safeguards *s, bool last);
 bool checkpoint_shows_rollback(const safeguards *s);
 /* How long this node has run without a heartbeat from a peer, in this run and in earlier ones. */
 int64_t checkpoint_absence_s(const safeguards *s, const member *m);
-/* Returns the latest position of a peer that this node has seen, in this run or an earlier one.
- * Only generations below `limit` count. Returns zeros if there is none. */
+/* Returns the latest position of a peer's data (its generation and checkpoint number) that this
+ * node has seen, in this run or an earlier one. Only generations below `limit` count. Returns zeros
+ * if there is none. */
 data_position checkpoint_last_seen(const safeguards *s, const member *m, int64_t limit);
 
 /* ---- peer_report.c: what a peer knows of this node ---- */

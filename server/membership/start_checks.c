@@ -127,7 +127,8 @@ typedef struct overrun {
     bool is_purged; /* some peer has purged a tombstone of that time */
 } overrun;
 
-/* Returns the overruns that the peers report, by table id. */
+/* Returns, by table id, the absences of this node that exceed a table's gc_grace_seconds, as the
+ * peers report them. */
 static map find_overruns(const safeguards *s, const peer_report *reports, unsigned n, arena *a)
 {
     const int64_t down_s = (env_now_us(s->node->home) - s->last_up_us) / 1000000;

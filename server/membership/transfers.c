@@ -231,8 +231,9 @@ static void check_receivers(void *arg, const moving_range *x)
     }
 }
 
-/* Counts the other nodes that are down as missing too. A change may need only one of two dead
- * nodes, and would otherwise block the removal of both. */
+/* Whether the ring change may be unable to end without this host. It counts the other nodes that
+ * are down as missing too. A change may need only one of two dead nodes, and would otherwise block
+ * the removal of both. */
 bool transfers_depend_on(const membership *m, const ring *r, const uuid *host)
 {
     bool missing[RING_NODES_MAX];

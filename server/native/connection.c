@@ -32,7 +32,8 @@ void native_answer_error(native_connection *c, int16_t stream, const err_info *e
     client_send(&c->base);
 }
 
-/* The probe is the version byte of the next message, or an empty frame. */
+/* Returns whether the client can no longer get an answer, and sends a probe to find out. The probe
+ * is the version byte of the next message, or an empty frame. */
 bool native_probe_client(native_connection *c)
 {
     if (stream_has_ended(c->stream) && !c->streaming && !c->probed) {
@@ -116,17 +117,18 @@ static int native_check_header(native_connection *c, const native_header *h)
     return r;
 }
 
-/* Whether to answer a message with an overload error instead of parking it: the client prefers an
- * error to backpressure, and the message and the parked ones together exceed a limit on data in
- * flight. */
+/* Whether to answer a message with an overload error instead of parking it (queuing it in the
+ * connection's backlog): the client prefers an error to backpressure, and the message and the
+ * parked ones together exceed a limit on data in flight. */
 static bool throws_instead_of_parking(native_connection *c, const native_header *h)
 {
     return c->throw_on_overload &&
            native_is_overload(c, h->length + c->parked_memory->held, &c->refused);
 }
 
-/* Starts or parks the complete message at the start of the input, or hands it off with the messages
- * that follow. If too many bytes are in flight, it only waits until there are fewer. */
+/* Starts the complete message at the start of the input, queues it in the backlog, or hands it to
+ * another worker with the messages that follow. If too many bytes are in flight, it only waits
+ * until there are fewer. */
 static int co_fn take_message(native_connection *c, const native_header *h, bytes in)
 {
     if (native_parks_writes(c)) {

@@ -112,7 +112,8 @@ bool native_fits_in_flight(const native_connection *c, uint32_t bytes);
 /* Whether another request may start. If not, one is in flight, and `settled` tells its end. */
 bool native_has_room(const native_connection *c);
 /* Whether the connection must not start another write: too many writes wait for storage, memory or
- * their window, or a rate limit has paused a statement. If true, a request is in flight. */
+ * admission by the write queue, or a rate limit has paused a statement. If true, a request is in
+ * flight. */
 bool native_delays_writes(const native_connection *c);
 /* Both count n requests, whose bodies have `bytes` together. The second sends their answers. */
 void native_begin_requests(native_connection *c, unsigned n, size_t bytes);
@@ -141,18 +142,21 @@ bool native_has_few_requests(native_connection *c);
 /* Initialize and release the connection's backlog of parked writes. */
 void native_parked_init(native_connection *c);
 void native_parked_done(native_connection *c);
-/* Whether new writes must be parked: writes are delayed, or earlier ones are still parked. */
+/* Whether new writes must be parked (queued in the connection's backlog): writes are delayed, or
+ * earlier ones are still parked. */
 static inline bool native_parks_writes(const native_connection *c)
 {
     return c->parked.n || native_delays_writes(c);
 }
-/* Whether there is space to park a body of this length. If not, ask again after `settled` is
- * signaled. */
+/* Whether there is space in the connection's backlog for a body of this length. If not, ask again
+ * after `settled` is signaled. */
 bool native_can_park(const native_connection *c, size_t length);
-/* Parks and consumes the complete message at the start of the input if it may be a write, and
- * returns whether it did. While a rate limit pauses the connection, it parks reads too. */
+/* Moves the complete message at the start of the input to the connection's backlog (parks it) if it
+ * may be a write, and returns whether it did. While a rate limit pauses the connection, it parks
+ * reads too. */
 bool native_park(native_connection *c, const native_header *h, bytes in);
-/* Receives and parks a large message whose header was consumed. Fails like native_receive. */
+/* Receives a large message, whose header was consumed, into the connection's backlog. Fails like
+ * native_receive. */
 int co_fn native_park_large(native_connection *c, const native_header *h, int64_t arrived_us);
 
 /* ---- pipelined messages (look_ahead.c) ---- */

@@ -41,9 +41,9 @@ bool native_is_overload(const native_connection *c, size_t size, err_info *e)
     return true;
 }
 
-/* If the running reads' wait does not count against their timeouts (request_excuse_wait), neither
- * does the wait of the requests behind them. The probe detects a client that has left, so that its
- * waiting writes can be dropped. */
+/* Waits briefly for one of the connection's requests to end. If the running reads' wait does not
+ * count against their timeouts (request_excuse_wait), neither does the wait of the requests behind
+ * them. The probe detects a client that has left, so that its waiting writes can be dropped. */
 void co_fn native_wait_for_request_end(native_connection *c)
 {
     env *e = c->worker->env;
@@ -108,8 +108,9 @@ static bool awaits_segment(const native_connection *c)
            us < (w->node->config->request_handoff ? SEGMENT_WAIT_US : ORDERED_SEGMENT_WAIT_US);
 }
 
-/* No request starts while a large answer is unsent, or while the worker runs as many requests as
- * its memory allows. Further requests would only hold memory, so they wait in the socket. */
+/* Whether the connection may start another request. None starts while a large answer is unsent, or
+ * while the worker runs as many requests as its memory allows. Further requests would only hold
+ * memory, so they wait in the socket. */
 bool native_has_room(const native_connection *c)
 {
     const worker *w = c->worker;
@@ -121,9 +122,9 @@ bool native_has_room(const native_connection *c)
     return c->in_flight < REQUESTS_IN_FLIGHT_MAX && !awaits_segment(c);
 }
 
-/* Whether no more of the connection's writes may wait for their window. Waiting writes leave a
- * quarter of the request slots to reads. They also leave most of the memory to parked writes, which
- * need much less of it. */
+/* Whether no more of the connection's writes may wait in the coordinator's write queue. Waiting
+ * writes leave a quarter of the request slots to reads. They also leave most of the memory to the
+ * writes in the connection's backlog, which need much less of it. */
 static bool has_queued_enough(const native_connection *c)
 {
     const memory_account *a = c->base.account;
@@ -132,8 +133,9 @@ static bool has_queued_enough(const native_connection *c)
                                 tasks_allowance_bytes(c->worker) > c->worker->memory_share / 4 * 3);
 }
 
-/* Delayed writes do not stop a connection with few requests. Writes that wait for memory keep what
- * they have, so starting more would leave them only the budget's reserve, one at a time. */
+/* Whether the connection must not start another write. Delayed writes do not stop a connection with
+ * few requests. Writes that wait for memory keep what they have, so starting more would leave them
+ * only the memory budget's reserve, one at a time. */
 bool native_delays_writes(const native_connection *c)
 {
     if (__builtin_expect(c->base.paused, 0))

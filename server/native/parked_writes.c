@@ -50,8 +50,8 @@ static bool may_be_write(const worker *w, const native_header *h, bytes body)
     }
 }
 
-/* Like may_be_write, for a compressed body. A body that expands beyond INSPECTED_MAX_BYTES counts
- * as a write. */
+/* Guesses whether a message with a compressed body is a write. A body that expands beyond
+ * INSPECTED_MAX_BYTES counts as a write. */
 static bool may_be_compressed_write(const native_connection *c, native_header h, bytes body)
 {
     err_info err;
@@ -112,8 +112,9 @@ static backlog_entry *entry_new(native_connection *c, const native_header *h, in
     return e;
 }
 
-/* Long backlogs leave three eighths of the shared memory to the running requests. A rate limit may
- * last indefinitely, so the statements that it delays get much less memory. */
+/* Whether the connection's backlog has space for a body of this length. Long backlogs leave three
+ * eighths of the shared memory to the running requests. A rate limit may last indefinitely, so the
+ * statements that it delays get much less memory. */
 bool native_can_park(const native_connection *c, size_t length)
 {
     const memory_account *a = c->parked_memory;
@@ -140,8 +141,8 @@ bool native_park(native_connection *c, const native_header *h, bytes in)
     return true;
 }
 
-/* After an error the entry's charge is not released, because the connection ends, and its account
- * with it. */
+/* Receives a large message into the connection's backlog. After an error the entry's charge is not
+ * released, because the connection ends, and its account with it. */
 int co_fn native_park_large(native_connection *c, const native_header *h, int64_t arrived_us)
 {
     backlog_entry *e = entry_new(c, h, arrived_us);

@@ -428,8 +428,9 @@ static void co_fn report_ring_change(node *n)
     broadcast(n, &call);
 }
 
-/* Lists this node's ring change on all nodes while it waits to begin. That lease is not granted, so
- * it excludes nothing. Its id is above those of the changes that have begun. */
+/* Shows this node's ring change in the list of operations on all nodes while it waits to begin.
+ * That entry (a lease) is not granted, so it excludes nothing. Its id is above those of the changes
+ * that have begun. */
 static void co_fn report_waiting_change(node *n)
 {
     const membership *m = cluster_membership(n);

@@ -218,7 +218,7 @@ static void apply_to_repair(coordinator *c, setting s, double value)
     repair_set_automatic_options(c, &all);
 }
 
-/* Changes one of the two settings of the node's token bucket. */
+/* Turns the node's request rate limit on or off, or sets its requests per second. */
 static void apply_to_rate(node *n, setting s, int64_t v)
 {
     settings *all = n->settings;

@@ -2,8 +2,8 @@
 #include "server/admin/endpoints/handlers.h"
 #include "server/inspect/metrics/figures.h"
 
-/* A node that has yet to fetch ranges counts as healthy, because it sends their reads to the other
- * replicas. */
+/* Answers the health check: "ok" if the node serves clients, and otherwise status 503. A node that
+ * has yet to fetch ranges counts as healthy, because it sends their reads to the other replicas. */
 int co_fn admin_health(admin_request *q)
 {
     const char *why = node_why_not_serving(q->node);

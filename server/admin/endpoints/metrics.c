@@ -163,7 +163,7 @@ static const char *const operation_labels[REQUEST_KINDS] = {
     [REQUEST_CAS] = "operation=\"cas_write\"",
     [REQUEST_TRANSACTION] = "operation=\"transaction\""};
 
-/* One histogram for each operation. */
+/* Exposes a histogram of request latencies for each operation. */
 static void put_ilion_request_latency_seconds(scrape *s)
 {
     for (request_kind kind = 0; kind < REQUEST_KINDS; kind++) {
@@ -174,7 +174,7 @@ static void put_ilion_request_latency_seconds(scrape *s)
     }
 }
 
-/* One value for each operation and cause. */
+/* Exposes the number of failed requests for each operation and cause. */
 static void put_ilion_request_failures_total(scrape *s)
 {
     static const char *const causes[FAILURE_CAUSES] = {[CAUSE_TIMEOUT] = "timeout",
@@ -254,7 +254,7 @@ static void put_ilion_service_level_delay_seconds_total(scrape *s)
     }
 }
 
-/* One value for each kind of request. */
+/* Exposes the number of requests that the denylist has refused, for each kind of request. */
 static void put_ilion_denylist_refusals_total(scrape *s)
 {
     const coordinator *c = s->node->coordinator;
@@ -267,14 +267,16 @@ static const char *const class_labels[MESSAGE_CLASSES] = {[MESSAGE_LARGE] = "cla
                                                           [MESSAGE_SMALL] = "class=\"small\"",
                                                           [MESSAGE_GOSSIP] = "class=\"gossip\""};
 
-/* Exposes what nodetool netstats shows in the column Pending. */
+/* Exposes the number of waiting internode requests of each class, which nodetool netstats shows as
+ * Pending. */
 static void put_ilion_internode_pending_messages(scrape *s)
 {
     for (message_class c = 0; c < MESSAGE_CLASSES; c++)
         expose_value(&s->x, class_labels[c], (double)s->figures.messages.requests[c].waiting);
 }
 
-/* Exposes what nodetool netstats shows in the column Dropped. */
+/* Exposes the number of dropped internode messages of each class, which nodetool netstats shows as
+ * Dropped. */
 static void put_ilion_internode_dropped_by_class_total(scrape *s)
 {
     const messaging_stats *m = &s->figures.messages;

@@ -35,7 +35,8 @@ bool address_is_of_interface(const char *ip)
     return found;
 }
 
-/* The label of an alias, such as eth0:1, begins with the name of its interface. */
+/* Writes the name of the network interface that has this address. The label of an alias, such as
+ * eth0:1, begins with the name of its interface. */
 void address_get_interface(const char *ip, char *ret_name, size_t cap)
 {
     struct ifaddrs *all;

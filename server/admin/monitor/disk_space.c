@@ -259,8 +259,9 @@ static void put_remedies(buf *text, const json_t *space, arena *a)
 
 enum { HOLDER_REMOVABLE = 1, HOLDER_OTHER = 2, HOLDER_LIVE = 4 };
 
-/* A kind of data counts if it takes more than a tenth of the used space. Live data is the hardest
- * to free, so it counts only if no other kind takes more. */
+/* Returns a bit mask of the kinds of data that fill the disk. A kind of data counts if it takes
+ * more than a tenth of the used space. Live data is the hardest to free, so it counts only if no
+ * other kind takes more. */
 unsigned disk_space_holders(const json_t *space)
 {
     const uint64_t live = value_of(space, LIVE), other = value_of(space, OTHER);

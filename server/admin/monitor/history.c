@@ -60,8 +60,9 @@ history_window history_window_of(int64_t last_s, int64_t span_s, unsigned max_po
     return (history_window){(last_s / step_s + 1 - points) * step_s, step_s, (unsigned)points};
 }
 
-/* Whether a window's tier is the best source for the window's start: the tier has not overwritten
- * that time, or no tier reaches further back. */
+/* Whether the tier (the samples of one resolution) that matches a time window's step is the best
+ * source for the window's start: the tier has not overwritten that time, or no tier reaches further
+ * back. */
 static bool tier_reaches(const history_window *w, int64_t now_s)
 {
     unsigned i = tier_of(w->step_s);
@@ -69,7 +70,8 @@ static bool tier_reaches(const history_window *w, int64_t now_s)
            now_s + CLOCK_MARGIN_S - w->start_s <= tiers[i].step_s * tiers[i].records;
 }
 
-/* A node derives the tier from the step alone, so the choice also holds for earlier releases. */
+/* Returns the finest time window that covers [from_s, to_s). A node derives the tier (the stored
+ * resolution) from the step alone, so the choice also holds for earlier releases. */
 history_window history_window_between(int64_t from_s, int64_t to_s, int64_t now_s,
                                       unsigned max_points)
 {

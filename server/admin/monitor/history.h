@@ -28,9 +28,9 @@ typedef struct history_window {
 
 /* The finest window of at most max_points that covers span_s and ends with the time last_s. */
 history_window history_window_of(int64_t last_s, int64_t span_s, unsigned max_points);
-/* Returns the finest window of 2 to max_points points that covers [from_s, to_s), and whose tier
- * still holds the window's start at now_s. If no tier holds it, the window is of the coarsest
- * tier. */
+/* Returns the finest time window of 2 to max_points points that covers [from_s, to_s), and whose
+ * tier (the stored samples of one resolution) still holds the window's start at now_s. If no tier
+ * holds it, the window is of the coarsest tier. */
 history_window history_window_between(int64_t from_s, int64_t to_s, int64_t now_s,
                                       unsigned max_points);
 

@@ -293,8 +293,9 @@ static bool collect_lease(const lease *l, void *list)
     return false;
 }
 
-/* Adds a stand-in lease for a ring change that is announced but has not begun, unless the list has
- * one. Such a change has a real lease only if its node has reported what it waits for. */
+/* Adds a placeholder to the list of running operations (leases) for a ring change that is announced
+ * but has not begun, unless the list has one. Such a change has a real lease only if its node has
+ * reported what it waits for. */
 static void add_announced_change(const node *n, lease_list *to)
 {
     const ring *r = n->ring;

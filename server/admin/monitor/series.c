@@ -164,7 +164,7 @@ static int co_fn run_merge(merge *x)
 
 /* ---- the request ---- */
 
-/* Chooses the window of a request that has from_ms and to_ms. */
+/* Chooses the graphs' time range and step for a request that has from_ms and to_ms. */
 static int choose_fixed_window(merge *x, int64_t now_s, unsigned points)
 {
     admin_request *q = x->q;
@@ -183,7 +183,8 @@ static int choose_fixed_window(merge *x, int64_t now_s, unsigned points)
     return 0;
 }
 
-/* Chooses the periods of the answer. Without from_ms and to_ms, they end with the latest sample. */
+/* Chooses the graphs' time range and step from the request. Without from_ms and to_ms, the range
+ * ends with the latest sample. */
 static int choose_window(merge *x)
 {
     long span_s = 900, points = 300;

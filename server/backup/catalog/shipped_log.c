@@ -61,8 +61,8 @@ static bool parse_object(const char *name, const uuid *host, arena *a, log_objec
            strcmp(log_object_name(host, o, a), name) == 0;
 }
 
-/* The objects are listed after the status is read, so that the listing has every object that the
- * status counts. */
+/* Reads the status and the object list of a node's uploaded commit log. The objects are listed
+ * after the status is read, so that the listing has every object that the status counts. */
 int host_log_read(backup_task *t, void *arg)
 {
     host_log *l = arg;

@@ -30,8 +30,9 @@ typedef struct host_log {
     const char *unreadable;     /* why its status cannot be used, if it has one */
     int64_t joined_ms, left_ms; /* in a cluster_log_of: when it was in the ring */
 } host_log;
-/* Both are a task_fn whose arg is a host_log. host_log_read needs only its host, and reads the
- * status and the list of objects. host_log_write_status uploads the status. */
+/* host_log_read reads the status and the list of objects of a node's uploaded commit log, and needs
+ * only its host. host_log_write_status uploads the status. Both are a task_fn whose arg is a
+ * host_log. */
 int host_log_read(backup_task *t, void *arg);
 int host_log_write_status(backup_task *t, void *arg);
 

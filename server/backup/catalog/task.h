@@ -25,14 +25,15 @@ void task_done(backup_task *t);
 /* Runs a blocking function on a pool thread. */
 typedef int task_fn(backup_task *t, void *arg);
 int co_fn task_run(backup_task *t, task_fn *fn, void *arg);
-/* The same for local files. It neither opens the destination nor queues behind its transfers. */
+/* Runs a blocking function on a pool thread, for work on local files. Unlike task_run, it neither
+ * opens the destination nor queues behind its transfers. */
 int co_fn task_run_locally(backup_task *t, task_fn *fn, void *arg);
 /* Like task_run, but calls fn for each i below n, a few at a time, until the first error. Each call
  * gets a lane: a separate task whose arena is reset after the call. */
 typedef int task_item_fn(backup_task *lane, void *arg, size_t i);
 int co_fn task_each(backup_task *t, size_t n, task_item_fn *fn, void *arg);
-/* Like task_each, for a function that suspends instead of blocking. The function runs on worker
- * 0. */
+/* Calls fn for each i below n, a few at a time, until the first error. Unlike in task_each, the
+ * function suspends instead of blocking, and runs on worker 0. */
 int co_fn task_each_co(backup_task *t, size_t n, task_item_fn *fn, void *arg);
 
 /* ERR_CANCELLED if the task is to stop. */

@@ -195,7 +195,8 @@ static int find_web_identity(s3_credentials *c, err_info *err)
                : 0;
 }
 
-/* Tries the sources that apply without backup_credentials_file. */
+/* Finds the S3 credentials if backup_credentials_file is not set: in the environment, then in the
+ * default AWS files, then as a web identity. */
 static int find_default(env *e, arena *a, s3_credentials *c, err_info *err)
 {
     int r = 0;

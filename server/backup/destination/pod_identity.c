@@ -66,7 +66,8 @@ static int fetch(credential_source *s, arena *a, s3_credentials *ret, err_info *
     return credential_service_fetch(p->client, &q, a, ret, err);
 }
 
-/* A new token may belong to another service account, so it makes a renewal due. */
+/* Initializes the credential source for EKS Pod Identity, and reads its token. A new token may
+ * belong to another service account, so it makes a renewal due. */
 void pod_identity_init(pod_identity *p, const credential_client *client, arena *a)
 {
     *p = (pod_identity){{.fetch = fetch, .repeats = true, .stop = client->stop}, client};

@@ -129,7 +129,8 @@ static int exchange(credential_source *s, arena *a, s3_credentials *ret, err_inf
     return r;
 }
 
-/* A new token may belong to another subject, so it makes a renewal due. */
+/* Initializes the credential source for a web identity, and reads its token. A new token may belong
+ * to another subject, so it makes a renewal due. */
 void web_identity_init(web_identity *w, const credential_client *sts, const s3_credentials *c,
                        arena *a)
 {

@@ -55,7 +55,8 @@ void co_fn outcome_load(backups *b);
 /* A background task that reads the newest backups from the destination if this node knows none. */
 void co_fn outcome_learn(void *backups);
 void co_fn outcome_save(backups *b); /* if it has changed */
-/* Notes a backup of this cluster that is in the destination. Only a complete one is a success. */
+/* Updates the times of the last stored and the last successful backup from a backup of this cluster
+ * in the destination. Only a complete one is a success. */
 void outcome_note_backup(backups *b, const backup_manifest *m);
 void outcome_note_catalog(backups *b, const catalog *c);
 void outcome_note_failure(backups *b, const char *message);
@@ -86,7 +87,8 @@ int co_fn job_check_writer(job *j);
 /* upload.c */
 void co_fn held_files_release(node *n);
 struct sstable;
-/* Returns an SSTable's entry for a part: its size, fingerprint and key range. Blocks. */
+/* Returns an SSTable's entry for a node's part of a backup: its size, fingerprint and key range.
+ * Blocks. */
 part_file co_fn describe_file(backup_task *t, struct sstable *file);
 
 /* purge.c: applies backup_retention, and deletes what no backup needs. The job holds its claims.

@@ -149,9 +149,10 @@ static void adopt(log_history *h, const log_status *s)
             add_member(h, s->members[i]);
 }
 
-/* Narrows this node's gaps by the destination's status. A node that has lost segments, without
- * knowing how far its log reached, has assumed too early a start for the gap. The destination's
- * status is more exact for the period that it covers. */
+/* Shortens the recorded gaps in this node's uploaded commit log, using the status in the
+ * destination. A node that has lost segments, without knowing how far its log reached, has assumed
+ * too early a start for the gap. The destination's status is more exact for the period that it
+ * covers. */
 static void narrow_gaps(log_history *h, const log_status *found)
 {
     log_gap before[LOG_GAPS_MAX];

@@ -10,7 +10,8 @@ enum { NAME_MAX_BYTES = 4096 };
 
 /* ---- the file ---- */
 
-/* Durably deletes the receipt. Succeeds if there is none. */
+/* Durably deletes the receipt, the file that names the last uploaded segment. Succeeds if there is
+ * none. */
 static int remove_receipt(node *n, err_info *err)
 {
     autofree char *path = xprintf(RECEIPT_PATH, n->config->commitlog_directory);
@@ -20,8 +21,9 @@ static int remove_receipt(node *n, err_info *err)
     return env_sync_dir(n->home, n->config->commitlog_directory, err);
 }
 
-/* If the receipt cannot be written, the old one is deleted instead: it must not stay, and a full
- * disk must not stop the uploads, which free it. */
+/* Writes the receipt, the file that names the last uploaded segment. If the receipt cannot be
+ * written, the old one is deleted instead: it must not stay, and a full disk must not stop the
+ * uploads, which free it. */
 int log_receipt_write(backup_task *t, void *arg)
 {
     node *n = t->node;
@@ -34,7 +36,8 @@ typedef struct comparison {
     bool has_receipt, has_segment;
 } comparison;
 
-/* A task_fn: looks in the log for the segment that the receipt names. */
+/* A task_fn: checks whether the destination has the last segment that this node has uploaded, which
+ * the local receipt file names. */
 static int compare_receipt(backup_task *t, void *arg)
 {
     comparison *c = arg;
@@ -67,7 +70,8 @@ static int co_fn save_since(node *n, int64_t since_ms, bytes saved, err_info *er
     return r;
 }
 
-/* The result is 0 for a new node, which has missed no segment. */
+/* Returns the time since which all commit log segments have gone to the current destination. The
+ * result is 0 for a new node, which has missed no segment. */
 int64_t co_fn log_receipt_start(node *n)
 {
     const config *c = n->config;
@@ -91,16 +95,17 @@ int64_t co_fn log_receipt_start(node *n)
 
 /* ---- the check ---- */
 
-/* Whether the status has yet to account for an interruption that ended at since_ms. A status that
- * reaches into this run was written before the clock was set back. */
+/* Whether the uploaded commit log's status has yet to account for an interruption that ended at
+ * since_ms. A status that reaches into this run was written before the clock was set back. */
 static bool status_misses_gap(const log_status *s, int64_t since_ms, int64_t started_ms)
 {
     return s->next && s->since_ms < since_ms &&
            (s->until_ms < since_ms || s->until_ms >= started_ms);
 }
 
-/* The gap concerns only this destination, so only its status records the gap. The status must be
- * stored before the next upload, whose receipt would hide the gap. */
+/* Records a gap if the destination lacks commit log segments of this node. The gap concerns only
+ * this destination, so only its status records the gap. The status must be stored before the next
+ * upload, whose receipt would hide the gap. */
 int co_fn log_receipt_check(backup_task *t, host_log *found, int64_t *since_ms)
 {
     int64_t started_ms = t->node->info.started_us / 1000;

@@ -13,9 +13,10 @@
 /* Returns the time since which all segments have gone to the current backup_destination, judging by
  * the text of that setting. Call it once at every start, even without continuous backup. */
 int64_t co_fn log_receipt_start(node *n);
-/* Writes the receipt. It is a task_fn whose arg is the name of the segment that was just
- * uploaded. */
+/* Writes the receipt, a local file that names the last uploaded segment. It is a task_fn whose arg
+ * is the name of the segment that was just uploaded. */
 int log_receipt_write(backup_task *t, void *arg);
-/* Compares the receipt with the log in the destination. If the destination lacks segments, advances
- * *since_ms, and adds the gap to the status, both in *found and in the destination. */
+/* Checks that the destination has the last segment that this node has uploaded, which the local
+ * receipt file names. If the destination lacks segments, advances *since_ms, and adds the gap to
+ * the status, both in *found and in the destination. */
 int co_fn log_receipt_check(backup_task *t, host_log *found, int64_t *since_ms);

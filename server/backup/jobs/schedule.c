@@ -127,8 +127,9 @@ void co_fn outcome_save(backups *b)
     buf_done(&encoded);
 }
 
-/* A new node has taken part in no backup. It reads the destination once, as soon as it knows which
- * of the backups there belong to its cluster. */
+/* Reads the newest backups from the destination if this node knows none, because a new node has
+ * taken part in no backup. It reads them once, as soon as it knows which of the backups there
+ * belong to its cluster. */
 void co_fn outcome_learn(void *arg)
 {
     backups *b = arg;

@@ -368,15 +368,17 @@ static int64_t last_discarded_ms(const log_status *s)
     return ms;
 }
 
-/* The gaps found in the destination count too, because segments that went to another destination
- * also require a new backup. */
+/* Returns the end of the last gap of discarded commit log segments, or 0 if there is none. The gaps
+ * found in the destination count too, because segments that went to another destination also
+ * require a new backup. */
 int64_t shipper_discarded_ms(const shipper *s)
 {
     return s ? MAX(last_discarded_ms(&s->history.status), last_discarded_ms(&s->found)) : 0;
 }
 
-/* Writes a row of node state, which a restore finds in the commit log. Also records a gap, because
- * the listing of backups reads no segments. */
+/* Records that a table's rows change outside the commit log. It writes a row of node state, which a
+ * restore finds in the commit log. Also records a gap, because the listing of backups reads no
+ * segments. */
 void co_fn backups_note_unlogged(backups *b, const uuid *table)
 {
     char id[UUID_TEXT];

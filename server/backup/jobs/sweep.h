@@ -27,11 +27,12 @@ typedef struct sweep {
 const char *sweep_list_of_node(const uuid *host, arena *a);
 #define SWEEP_LIST_OF_CLUSTER "unused/cluster/list"
 
-/* Begins a sweep, and reads the stored list of unused objects. After a success, call sweep_unused
- * for each unused object, and then sweep_close. */
+/* Begins a sweep, which deletes the backup objects that stay unused for a grace period, and reads
+ * the stored list of unused objects. After a success, call sweep_unused for each unused object, and
+ * then sweep_close. */
 int sweep_open(sweep *s, backup_task *t, const char *list, bool skips_grace);
 /* Deletes the object, or keeps it in the list. */
 int sweep_unused(sweep *s, const char *object);
-/* Ends a sweep, and stores the new list. If `result` is an error, it stores nothing and returns
- * that error. */
+/* Ends a sweep, and stores the new list of unused objects that wait for their deletion. If `result`
+ * is an error, it stores nothing and returns that error. */
 int sweep_close(sweep *s, int result);

@@ -74,9 +74,9 @@ static int table_result(backup_task *t, const held_files *h, const part_table *x
                    arena_strdup(&t->arena, t->err.text));
 }
 
-/* Freezes the contents of the part's table `at`, and begins its flush. Its incomplete ranges are
- * recorded first, because a range may become complete during the flush, with rows that the flush
- * lacks. */
+/* Freezes the contents of table number `at` for this node's part of a backup, and begins its flush.
+ * Its incomplete ranges are recorded first, because a range may become complete during the flush,
+ * with rows that the flush lacks. */
 static int co_fn cut_table(backup_task *t, held_files *h, unsigned at)
 {
     node *n = t->node;
@@ -92,7 +92,8 @@ static int co_fn cut_table(backup_task *t, held_files *h, unsigned at)
     return 0;
 }
 
-/* Waits for the flush of a cut, and holds the table's files in place of any earlier ones. */
+/* Waits for the flush that cut_table has begun, and keeps the table's SSTables on disk for the
+ * backup, in place of any earlier ones. */
 static int co_fn hold_table(backup_task *t, held_files *h, unsigned at)
 {
     part_table *x = &h->part.tables[at];
@@ -142,9 +143,10 @@ static int co_fn hold_files_of_all_keyspaces(backup_task *t, schema *s)
     return r;
 }
 
-/* Holds this node's SSTables for a backup. The cluster's id is zeros when the step is repeated
- * while transactions are paused. Unless the schema has changed, the step then only cuts the
- * transactional tables, and step_upload holds their files. */
+/* Flushes this node's tables, and keeps their SSTables on disk for a backup. The cluster's id is
+ * zeros when the step is repeated while transactions are paused. Unless the schema has changed, the
+ * step then only begins the flush of the transactional tables, and step_upload holds their
+ * files. */
 int co_fn step_hold(backup_task *t, reader *args, buf *answer)
 {
     const uint64_t version = rd_be64(args);

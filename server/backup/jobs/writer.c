@@ -93,8 +93,8 @@ void co_fn writer_load(writer *w)
     arena_done(&a);
 }
 
-/* Whether this data directory has left the token in one destination, and then written to another
- * destination. */
+/* Whether this data directory has left the token (its mark as the writer) in one destination, and
+ * then written to another destination. */
 static bool has_left_token(const writer_state *s, uint64_t token)
 {
     for (size_t i = 0; i < LEFT_TOKENS_MAX && s->left[i]; i++)
@@ -103,9 +103,9 @@ static bool has_left_token(const writer_state *s, uint64_t token)
     return false;
 }
 
-/* Records that this run's token has replaced the token `found` in the destination. If `found` was
- * not the confirmed token, another destination still has the confirmed one. It is then kept in
- * s->left, because the node may return to that destination. */
+/* Records that this run's token (its mark as the writer) has replaced the token `found` in the
+ * destination. If `found` was not the confirmed token, another destination still has the confirmed
+ * one. It is then kept in s->left, because the node may return to that destination. */
 static void confirm_token(writer_state *s, uint64_t found)
 {
     uint64_t known[1 + LEFT_TOKENS_MAX] = {s->confirmed};
@@ -218,10 +218,11 @@ static int judge_unowned(backup_task *t, check *x)
     return 0;
 }
 
-/* Checks whether this node may write, given the destination's record of its host id. An image of a
- * running node's disk has the same token, so only a record that is no longer renewed shows that the
- * node has moved. A token from before a change of the destination counts only at the same address,
- * because an image that was given its own destination has that token too. */
+/* Checks whether this node may write to the backup destination, given the destination's record of
+ * its host id. An image of a running node's disk has the same token (the writer's mark in that
+ * record), so only a record that is no longer renewed shows that the node has moved. A token from
+ * before a change of the destination counts only at the same address, because an image that was
+ * given its own destination has that token too. */
 static int judge_record(backup_task *t, check *x, const writer_record *found)
 {
     bool has_token =

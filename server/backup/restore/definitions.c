@@ -1,7 +1,7 @@
 #include "server/backup/restore/definitions.h"
 
-/* Refuses to merge into a table that the restore of another backup has left closed. The table has
- * only a part of that backup's rows, which this backup cannot complete. */
+/* Refuses to merge into a table that the restore of another backup has left closed to clients. The
+ * table has only a part of that backup's rows, which this backup cannot complete. */
 static int check_closed(const restore_plan *p, const restore_target *x, const table *t,
                         err_info *err)
 {

@@ -276,7 +276,8 @@ static int check_releases(download *d)
     return 0;
 }
 
-/* Plans the files, and refuses them if they lack ranges. Then has the nodes measure them. */
+/* Chooses the backup's files to download, and refuses them if they lack token ranges. Then asks the
+ * nodes how much disk space the files need. */
 static int co_fn measure(download *d)
 {
     int r = task_run(d->task, plan_files, d);

@@ -373,7 +373,7 @@ static piece own_piece(const fetching *f, const fetch_file *x, arena *a)
 }
 
 /* Returns the path of the local SSTable that this node has uploaded as x, if a table or a snapshot
- * still has it, and all of it belongs to this node's piece. Returns NULL otherwise. */
+ * still has it, and this node restores all of its rows. Returns NULL otherwise. */
 static const char *co_fn find_original(const fetching *f, const file_census *here,
                                        const fetch_file *x, const staging *s)
 {
@@ -389,8 +389,8 @@ static const char *co_fn find_original(const fetching *f, const file_census *her
     return is_piece ? path : NULL;
 }
 
-/* Stages a piece as a hard link to the local original. If the original is corrupt or gone, the
- * object is downloaded like any other. */
+/* Stages an SSTable for the restore as a hard link to the local file from which it was uploaded. If
+ * the original is corrupt or gone, the object is downloaded like any other. */
 static void co_fn link_original(backup_task *t, const char *path, piece p)
 {
     file *f;
@@ -404,10 +404,10 @@ static void co_fn link_original(backup_task *t, const char *path, piece p)
     file_close(f);
 }
 
-/* Answers with the estimated size of each of this node's pieces, and whether its original is here.
- * In FETCH_PREPARE it also links the originals. A size is estimated from the piece's share of the
- * file's tokens. What an earlier attempt has staged counts as free, except for its links to the
- * originals. */
+/* Answers with the estimated size of each piece (what this node keeps of one of the backup's
+ * SSTables), and whether the uploaded original is still here. In FETCH_PREPARE it also links the
+ * originals. A size is estimated from the piece's share of the file's tokens. What an earlier
+ * attempt has staged counts as free, except for its links to the originals. */
 static int co_fn measure_pieces(backup_task *t, void *arg)
 {
     fetching *f = arg;

@@ -72,8 +72,9 @@ static bool is_restored(const planner *p, const char *name)
              (strcmp(here->hash, saved->hash) != 0 || !saved->login || !saved->superuser)));
 }
 
-/* Returns the origin of a role before the restore. A password hash is salted, so only a copy of a
- * role has the same hash. */
+/* Returns how an existing role relates to the backup's role of that name, before the restore:
+ * missing, the same, a copy, or doubtful. A password hash is salted, so only a copy of a role has
+ * the same hash. */
 static origin present_role(const planner *p, const char *name)
 {
     const saved_role *saved = role_set_role(&p->saved, name);
@@ -223,8 +224,9 @@ static resource lasting_resource(const planner *p, const resource *on, bytes req
 }
 
 /* Checks that the requester, and with has_owners each owner of the target, has the permission on
- * the lasting resource, or had it in the backup. The backup's permissions do not count for a point
- * in time, which the requester could set to a moment before a REVOKE. */
+ * the narrowest resource at or above `on` that has existed since the backup, or had it in the
+ * backup. The backup's permissions do not count for a point in time, which the requester could set
+ * to a moment before a REVOKE. */
 static int check_access(planner *p, permission needed, const resource *on, bool has_owners)
 {
     job *j = p->plan->job;
@@ -266,8 +268,9 @@ int grants_check_source(planner *p, const table *source, bool keeps_name)
 
 /* ---- granting and revoking ---- */
 
-/* Finds the resource that a fact is about: for a membership the granted role, and for an identity
- * no particular role. Returns false for a CIDR group or a malformed resource. */
+/* Finds the resource that a fact (a permission, membership or identity) is about: for a membership
+ * the granted role, and for an identity no particular role. Returns false for a CIDR group or a
+ * malformed resource. */
 static bool parse_object(const planner *p, const role_fact *f, resource *ret)
 {
     *ret = (resource){ON_ROLES, .name = f->kind == FACT_MEMBERSHIP ? f->object : NULL};
@@ -298,7 +301,8 @@ static const char *resource_cql(const planner *p, const resource *on)
     return as ? arena_printf(a, "FUNCTION %s", signature_definition(on->keyspace, as, a)) : NULL;
 }
 
-/* The statement that grants or revokes a fact, or NULL if there is none. */
+/* Returns the CQL statement that grants or revokes a permission, membership or identity, or NULL if
+ * there is none. */
 static const char *statement_of(const planner *p, const role_fact *f, const resource *on,
                                 bool grants)
 {
@@ -317,7 +321,7 @@ static const char *statement_of(const planner *p, const role_fact *f, const reso
     return arena_printf(p->arena, grants ? "GRANT %s TO %s;" : "REVOKE %s FROM %s;", what, role);
 }
 
-/* Describes a fact for a note to the operator. */
+/* Describes a permission, membership or identity for a note to the operator. */
 static const char *describe_fact(const planner *p, const role_fact *f, const resource *on)
 {
     if (f->kind == FACT_PERMISSIONS)
@@ -329,8 +333,8 @@ static const char *describe_fact(const planner *p, const role_fact *f, const res
                         f->role, f->object);
 }
 
-/* Adds the statement that grants or revokes a fact to the script, and applies the change to
- * p->current. */
+/* Adds the statement that grants or revokes a permission, membership or identity to the script, and
+ * applies the change to p->current. */
 static void change_fact(planner *p, const role_fact *f, const resource *on, bool grants)
 {
     const char *text = statement_of(p, f, on, grants);
@@ -348,8 +352,8 @@ static unsigned mask_in(const role_set *all, const role_fact *like)
     return f ? f->mask : 0;
 }
 
-/* Returns the mask that the backup has for a fact. For a membership, the role's own row decides;
- * role_members is only an index. */
+/* Returns the bits of a permission, membership or identity that the backup has, or 0 if the backup
+ * lacks it. For a membership, the role's own row decides; role_members is only an index. */
 static unsigned saved_mask(const planner *p, const role_fact *f)
 {
     const unsigned mask = mask_in(&p->saved, f);
@@ -369,9 +373,9 @@ static bool is_selected(const planner *p, const resource *on)
            (!o->table || !is_table(on) || !strcmp(on->name, o->table));
 }
 
-/* Whether leaving out a fact is worth a note, because it would add to the role's grants on the
- * parents of the resource. Superusers have grants on all that they created, and need none of
- * them. */
+/* Whether leaving out a permission, membership or identity is worth a note to the operator, because
+ * it would add to the role's grants on the parents of the resource. Superusers have grants on all
+ * that they created, and need none of them. */
 static bool is_worth_reporting(const planner *p, role_fact f, const resource *on)
 {
     const saved_role *saved = role_set_role(&p->saved, f.role);
@@ -406,8 +410,9 @@ static void warn_of_identity(planner *p, const role_fact *f)
                    f->object, f->role);
 }
 
-/* Restores a fact of the backup, or leaves it out, by the rule at the top of this file. The
- * statements that are left to the operator go to `offered`. */
+/* Restores a permission, membership or identity of the backup if the restore brings back its role
+ * or its resource, and the other one is not in doubt. Otherwise leaves it out (see the top of this
+ * file). The statements that are left to the operator go to `offered`. */
 static void add_fact(planner *p, role_fact f, restore_script *offered)
 {
     resource on;
@@ -448,7 +453,8 @@ static void add_cidr_group(planner *p, const role_fact *f)
                    text_quote(p->arena, f->object, '\''));
 }
 
-/* Whether --replace gives more rights to a role that may only have the name of the backup's. */
+/* Whether --replace gives more rights to an existing role that may share only its name with the
+ * backup's role. */
 static bool is_promoted(const planner *p, const char *name)
 {
     if (present_role(p, name) != DOUBTFUL || !is_restored(p, name) ||
@@ -681,8 +687,8 @@ unsigned grants_plan(planner *p)
     return restored;
 }
 
-/* For a superuser, the statements run with the node's rights, because the requester's own role may
- * be among those that change. */
+/* Restores the roles and permissions. For a superuser, the statements run with the node's rights,
+ * because the requester's own role may be among those that change. */
 int co_fn grants_restore_roles(restore_plan *plan)
 {
     job *j = plan->job;

@@ -94,7 +94,8 @@ static int co_fn check_targets(restore_plan *p, restore_scripts *ret)
     return counters_check(p);
 }
 
-/* Warns if a node runs release 0.7.0, which keeps the mark of a closed table, but ignores it. */
+/* Warns if a node runs release 0.7.0, which keeps the mark that closes a table to clients during a
+ * restore, but ignores it. */
 static void warn_of_earlier_release(const restore_plan *p)
 {
     const endpoint *earlier = ring_find_earlier(p->job->op.ring, RELEASE_0_8);
@@ -181,7 +182,7 @@ static int co_fn apply(restore_plan *p, const restore_scripts *all)
 }
 
 /* Abandons an interrupted restore. It runs STEP_CLEAN without tables, which only removes the staged
- * files and the mark. */
+ * files and the mark of the unfinished restore. */
 int co_fn lead_abandonment(job *j)
 {
     buf args = {0};

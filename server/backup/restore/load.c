@@ -107,9 +107,9 @@ static void co_fn end_losses(backup_task *t, const restore_order *o)
             losses_end(t->node->coordinator, &o->targets[i].id, restored_ms, &(err_info){0});
 }
 
-/* The last step of a restore on this node: opens the tables, clears their losses, and removes the
- * mark of the unfinished restore. The leader has already opened the tables, but does not wait long
- * for a node to follow a schema change. */
+/* The last step of a restore on this node: opens the tables to clients, clears their recorded data
+ * losses, and removes the mark of the unfinished restore. The leader has already opened the tables,
+ * but does not wait long for a node to follow a schema change. */
 int co_fn step_clean(backup_task *t, reader *args, buf *answer)
 {
     restore_order o;

@@ -24,7 +24,8 @@ const char *opening_command(const job *j, arena *a)
     return buf_finish_str(&text, a);
 }
 
-/* Returns the target's table if it is closed, or NULL if it is open or was dropped. */
+/* Returns the target's table if a restore keeps it closed to clients, or NULL if it is open or was
+ * dropped. */
 static const table *find_closed(const schema *s, const restore_target *x)
 {
     const table *t = schema_table_by_id(s, &x->id);

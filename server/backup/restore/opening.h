@@ -6,9 +6,9 @@
 #pragma once
 #include "server/backup/restore/order.h"
 
-/* Returns the command that resumes this restore, for the error that clients get from a closed
- * table. */
+/* Returns the command that resumes this restore, for the error that clients get from a table that
+ * the restore has not finished loading. */
 const char *opening_command(const job *j, arena *a);
-/* Opens all targets that are closed on this node, in one schema change. Every node must have
- * finished STEP_BUILD. */
+/* Lets clients use all restored tables that are still closed to them on this node, in one schema
+ * change. Every node must have finished STEP_BUILD. */
 int co_fn opening_run(backup_task *t, restore_order *o);

@@ -98,9 +98,10 @@ int co_fn pieces_check(backup_task *t, const restore_target *x)
     return r < 0 ? r : corrupt;
 }
 
-/* Reduces the pieces that were made from commit logs (staging_reduce). Each gets a higher number,
- * which marks it as reduced. After ERR_CORRUPT, a check deletes the corrupt pieces, so that the
- * next attempt stages them again. */
+/* Drops the rows that other pieces (staged SSTables) have too from the pieces in `numbers` and from
+ * those made of commit logs (staging_reduce). Each of the latter gets a higher number, which marks
+ * it as reduced. After ERR_CORRUPT, a check deletes the corrupt pieces, so that the next attempt
+ * stages them again. */
 int co_fn pieces_reduce(backup_task *t, const restore_target *target, const staging *s,
                         piece_numbers *numbers)
 {

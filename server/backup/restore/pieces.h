@@ -32,18 +32,19 @@ int pieces_set_aside(backup_task *t, const restore_target *x);
 /* Syncs the pieces that will be loaded, and checks their blocks. Deletes the corrupt ones, and
  * returns their number; t->err describes the last. */
 int co_fn pieces_check(backup_task *t, const restore_target *x);
-/* Drops from these pieces, and from the new ones made of commit logs, the rows that other pieces
- * have too (staging_reduce). */
+/* Drops from these pieces (staged SSTables), and from the new ones made of commit logs, the rows
+ * that other pieces have too (staging_reduce). */
 typedef vec(uint64_t) piece_numbers;
 int co_fn pieces_reduce(backup_task *t, const restore_target *target, const staging *s,
                         piece_numbers *numbers);
-/* Deletes all staged files if the restore has run out of space. Call it at the end of the claim: an
- * earlier deletion would fail the running transfers, whose errors would hide the cause. */
+/* Deletes all staged files if the restore has run out of space. Call it when the restore's claim on
+ * this node ends: an earlier deletion would fail the running transfers, whose errors would hide the
+ * cause. */
 void co_fn pieces_end_claim(node *n);
 
 /* In the functions below, a NULL peer means this node. */
-/* Asks a node to reuse a piece from an earlier attempt. Returns 1 if the node has the piece, which
- * it will then load. */
+/* Asks a node to reuse a piece (a staged SSTable) from an earlier attempt. Returns 1 if the node
+ * has the piece, which it will then load. */
 int co_fn piece_reuse(backup_task *t, const char *peer, piece p);
 /* Delivers the piece in a file, which may be empty, to the peer. If the peer is this node, it takes
  * over the file itself. */

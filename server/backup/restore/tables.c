@@ -63,8 +63,8 @@ bool table_is_restored_from(const restore_plan *p, const restore_target *x, cons
 }
 
 /* Whether an interrupted run has created the table, so that it may lack its later parts. Release
- * 0.7.0 does not close its tables, so there the id shows that the run created the table where none
- * was. */
+ * 0.7.0 does not close its tables to clients, so there the id shows that the run created the table
+ * where none was. */
 static bool is_unfinished(const planner *p, const restore_target *x, const table *t)
 {
     return t->restore.command || (p->plan->resumes && table_is_restored_from(p->plan, x, &t->id) &&

@@ -67,8 +67,8 @@ static int co_fn store(backup_task *t, const restore_order *o, bytes closed)
     return r;
 }
 
-/* The record lists no tables yet, so the drops of a resumed --replace do not count as abandoning
- * the restore. */
+/* Records that a restore has begun. The record lists no tables yet, so the drops of a resumed
+ * --replace do not count as abandoning the restore. */
 int co_fn unfinished_note_begin(backup_task *t, const restore_order *o)
 {
     return store(t, o, BYTES_EMPTY);
@@ -143,8 +143,8 @@ interruption unfinished_find_interruption(node *n, arena *a)
 
 /* ---- removal ---- */
 
-/* Deletes the staged files, the mark and the record. The record goes last, so that whatever a crash
- * leaves is still known. */
+/* Deletes a restore's staged files, the mark that it has begun, and the record of its tables. The
+ * record goes last, so that whatever a crash leaves is still known. */
 static int remove_files(backup_task *t, void *unused)
 {
     env *e = t->node->home;

@@ -14,15 +14,16 @@ void co_fn unfinished_load(node *n);
 
 /* Records that a restore has begun. Call it before the restore's first statement. */
 int co_fn unfinished_note_begin(backup_task *t, const struct restore_order *o);
-/* Records which targets are closed. Call this once the node knows them all. */
+/* Records which of the restore's tables are closed to clients. Call this once the node knows them
+ * all. */
 int co_fn unfinished_note_tables(backup_task *t, const struct restore_order *o);
-/* Deletes the record, the mark and the staged files. */
+/* Deletes an unfinished restore's record, the mark that it has begun, and its staged files. */
 int co_fn unfinished_remove(backup_task *t);
-/* Calls unfinished_remove if a restore was interrupted and the operator has dropped all its closed
- * tables. */
+/* Deletes the files and the record of an interrupted restore if the operator has dropped all tables
+ * that it left closed to clients. */
 void co_fn unfinished_tick(node *n);
-/* Waits for a running unfinished_remove. A new restore calls it before it uses the mark or the
- * staged files. */
+/* Waits until a running deletion of an earlier restore's files (unfinished_remove) has ended. A new
+ * restore calls it before it uses the mark or the staged files. */
 void co_fn unfinished_await_removal(node *n);
 
 /* Whether any node leads a restore. */

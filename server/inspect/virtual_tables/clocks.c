@@ -18,7 +18,8 @@ static void list_clocks(void *arg)
     }
 }
 
-/* The rows are built on worker 0, which owns the measurements. */
+/* Emits the rows of system_distributed.cdc_clocks: the time by each live node's clock. The rows are
+ * built on worker 0, which owns the measurements. */
 void co_fn fill_cdc_clocks(virtual_rows *v)
 {
     env_call(v->x->rq.env, node_of(v)->home, list_clocks, v);

@@ -424,7 +424,7 @@ static void find_waiting_replication(const findings *f)
 }
 
 /* Reports an interrupted restore that the nodes have recorded, unless find_closed_tables reports it
- * by its closed tables. */
+ * by the tables that it has left closed to clients. */
 static void put_restore(const group *g)
 {
     const schema *all = g->f->schema;
@@ -453,7 +453,8 @@ static void put_restore(const group *g)
                                         *command ? command : "the same command")});
 }
 
-/* Reports the first closed table of each keyspace. */
+/* Reports each keyspace in which an interrupted restore has left tables closed to clients, and
+ * names the first such table. */
 static void find_closed_tables(const findings *f)
 {
     arena *a = &f->q->arena;

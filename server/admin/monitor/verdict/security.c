@@ -19,7 +19,7 @@ static bool is_same_value(const char *a, const char *b)
     return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
-/* Groups the reporting nodes by their value of a protection. Returns the number of groups. */
+/* Groups the reporting nodes by their value of a security setting. Returns the number of groups. */
 static unsigned group_by_value(const findings *f, const protection *p, value_group **ret)
 {
     arena *a = &f->q->arena;
@@ -49,7 +49,7 @@ static bool has_address(const json_t *addresses, const json_t *address)
     return false;
 }
 
-/* If the nodes differ in a protection, appends a sentence to the evidence, and adds the nodes
+/* If the nodes differ in a security setting, appends a sentence to the evidence, and adds the nodes
  * outside the largest group to `outliers`. */
 static void compare_protection(const findings *f, const protection *p, buf *evidence,
                                json_t *outliers)
@@ -77,7 +77,8 @@ static void compare_protection(const findings *f, const protection *p, buf *evid
     }
 }
 
-/* Whether a node has recently started with other protections of this subject than it had before. */
+/* Whether a node has recently started with changed security settings of this subject, such as
+ * logins or encryption. */
 static bool is_rolling_change(const findings *f, protection_subject subject)
 {
     for (unsigned i = 0; i < f->symptoms.n; i++) {
@@ -89,7 +90,8 @@ static bool is_rolling_change(const findings *f, protection_subject subject)
     return false;
 }
 
-/* Adds the reason that the nodes differ in a subject. Takes ownership of `outliers`. */
+/* Reports that the nodes' security settings differ in a subject, such as logins or encryption.
+ * Takes ownership of `outliers`. */
 static void report_difference(const findings *f, protection_subject subject, const char *evidence,
                               json_t *outliers)
 {
@@ -112,7 +114,8 @@ static void report_difference(const findings *f, protection_subject subject, con
     json_object_set_new(findings_put(f, &words), "nodes", outliers);
 }
 
-/* Adds one reason for each subject in which the nodes differ. */
+/* Reports each subject, such as logins or encryption, in which the nodes' security settings
+ * differ. */
 static void find_differences(const findings *f)
 {
     for (const protection *p = protections; p->key;) {
