@@ -124,7 +124,7 @@ static int read_search_password(config *c, err_info *e)
     return 0;
 }
 
-/* Checks the keys by which a person's entry is found. */
+/* Validates the ldap_options of the search that finds a user's entry in the directory. */
 static int check_search(config *c, err_info *e)
 {
     config_where at = config_origin(c, &c->ldap_search_filter);

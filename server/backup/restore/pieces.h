@@ -32,9 +32,9 @@ int pieces_set_aside(backup_task *t, const restore_target *x);
 /* Syncs the pieces that will be loaded, and checks their blocks. Deletes the corrupt ones, and
  * returns their number; t->err describes the last. */
 int co_fn pieces_check(backup_task *t, const restore_target *x);
+typedef vec(uint64_t) piece_numbers;
 /* Drops from these pieces (staged SSTables), and from the new ones made of commit logs, the rows
  * that other pieces have too (staging_reduce). */
-typedef vec(uint64_t) piece_numbers;
 int co_fn pieces_reduce(backup_task *t, const restore_target *target, const staging *s,
                         piece_numbers *numbers);
 /* Deletes all staged files if the restore has run out of space. Call it when the restore's claim on
