@@ -23,7 +23,9 @@ from servers import DAEMON, Ilion, free_port, settle, stress
 KEYS, MIXED_KEYS = 1000, 10_000
 TOLERANCES = {"prepared INSERT": 1.02, "prepared SELECT": 1.02, "request of a mix": 1.05}
 RECORDED = pathlib.Path(__file__).with_suffix(".json")
-CALLGRIND = ("valgrind", "--quiet", "--tool=callgrind", "--callgrind-out-file=/dev/null")
+# Valgrind runs one thread at a time. Without fair scheduling, a compaction can hold up the worker's append to the
+# commit log for so long that the node takes its disk for slow, and runs a costlier path for some seconds.
+CALLGRIND = ("valgrind", "--quiet", "--fair-sched=yes", "--tool=callgrind", "--callgrind-out-file=/dev/null")
 
 
 def start(daemon: str, settings: Mapping[str, object] | None = None) -> Ilion:
