@@ -112,8 +112,12 @@ static void draw_config(world *w, random_state *dice, buf *yaml)
                "auto_repair: {enabled: %s, initial_scheduler_delay: 5s, repair_check_interval: 5s, "
                "max_repair_interval: 30s}\n",
                w->auto_repairs ? "true" : "false");
-    buf_printf(yaml, "hinted_handoff_enabled: %s\n", dice_one_in(dice, 3) ? "false" : "true");
-    buf_printf(yaml, "max_hint_window: %us\n", ONE_OF(dice, 5, 10800, 10800));
+    const bool stores_hints = !dice_one_in(dice, 3);
+    const unsigned hint_window_s = ONE_OF(dice, 5, 10800, 10800);
+    if (!stores_hints || hint_window_s == 5)
+        world_note(w, "few-hints");
+    buf_printf(yaml, "hinted_handoff_enabled: %s\n", stores_hints ? "true" : "false");
+    buf_printf(yaml, "max_hint_window: %us\n", hint_window_s);
     buf_printf(yaml, "write_request_timeout: %ums\n", ONE_OF(dice, 500, 2000, 2000, 10000));
     buf_printf(yaml, "read_request_timeout: %ums\n", ONE_OF(dice, 500, 5000, 5000));
     buf_printf(yaml, "stream_throughput_outbound: %uKiB/s\n", ONE_OF(dice, 0, 4, 16));

@@ -58,7 +58,7 @@ static void co_fn check_rows(world *w, const char *name, uint64_t rows, int64_t 
         if (w->faults.running || !world_ring_is_calm(w) || !world_members_are_up(w))
             since_us = world_now(w);
         if (world_now(w) > since_us + 120 * SECOND)
-            world_fail(w, "lost-write", "row %d of %s.t is missing", __builtin_ctzll(missing),
+            world_fail(w, "stranded-row", "row %d of %s.t is missing", __builtin_ctzll(missing),
                        name);
     }
 }
@@ -91,6 +91,8 @@ static void co_fn create_twins(step *s)
     step_say(s, "%s and %s are cut off from each other, and both create the keyspace twins",
              first->name, second->name);
     world_note(w, "cut");
+    if (!raises && !isolates_first)
+        world_note(w, "lowering-twin");
     w->faults.running++;
     faults_change_cuts(w, side, ~side, 1);
     faults_change_cuts(w, ~side, side, 1);
