@@ -1,5 +1,4 @@
 """Whoever is given what it lacks, or gives it, stands still, dies, or has no space left meanwhile."""
-import contextlib
 import os
 import re
 import signal
@@ -15,7 +14,7 @@ from waiting import eventually
 
 cassandra = pytest.importorskip('cassandra', reason='python3-cassandra is not installed')
 from cassandra import ConsistencyLevel as CL  # noqa: E402
-from cassandra.query import SimpleStatement  # noqa: E402
+from cassandra.concurrent import execute_concurrent_with_args  # noqa: E402
 
 DISK = 'commitlog_segment_size: 1MiB\ncommitlog_total_space: 4MiB\n'
 
@@ -101,12 +100,13 @@ def test_a_full_disk(ring):
         session.execute("ALTER TABLE cramped.t WITH compression = {'enabled': false}")  # or the equal rows take no space
         ring.nodetool(third, 'flush')  # or the commit log of earlier tests frees space later
         third.fill()
-        write(session, range(3000), CL.QUORUM, 'cramped.t', os.urandom(1000))
+        # A write gets no hint if the full replica refuses it after disablehandoff. At ALL, each waits for that answer.
+        insert = session.prepare('INSERT INTO cramped.t (k, v) VALUES (?, ?)')
+        insert.consistency_level, value = CL.ALL, os.urandom(1000)
+        results = execute_concurrent_with_args(session, insert, [(k, value) for k in range(3000)], raise_on_first_error=False)
+        assert {type(result) for is_done, result in results if not is_done} <= {cassandra.WriteFailure, cassandra.WriteTimeout}
         wait_owed(ring, first, True)
         eventually(lambda: first.log_lines('Hinted handoff to', third.host, 'space'))
-        # Writes wait on the full replica, and get no hint if it refuses them after disablehandoff. This one waits behind them.
-        with contextlib.suppress(cassandra.WriteFailure, cassandra.WriteTimeout):
-            session.execute(SimpleStatement('INSERT INTO cramped.t (k, v) VALUES (0, 0x00)', consistency_level=CL.ALL))
         ring.nodetool(first, 'disablehandoff')
         write(session, range(3000, 6000), CL.QUORUM, 'cramped.t', os.urandom(1000))
     with pytest.raises(subprocess.CalledProcessError) as failure:
