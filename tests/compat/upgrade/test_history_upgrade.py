@@ -29,8 +29,8 @@ def test_either_release_reads_the_history_of_the_other(earlier):
     node.path = old.path = earlier
     night_s = int(time.time()) // 60 * 60 - 8 * 3600
     try:
-        for each in ring.nodes:
-            write_history(each, night_s, lambda time_s: {'reads': 50})
+        for each in ring.nodes:  # Nothing recent: it would move out of the period of `recorded` during the test.
+            write_history(each, night_s, lambda time_s: time_s < night_s + 3600 and {'reads': 50})
         ring.start()
         before = eventually(lambda: recorded(node, node, 'disk_total_bytes'))
         restart(node, require_program())
