@@ -190,12 +190,15 @@ static int write_too_few(const outgoing *x, bool hopeless, const answer_count *n
     return gather_explain(x->replies, err);
 }
 
-/* At ANY, a durable hint counts as an acknowledgement. */
+/* At ANY, a durable hint counts as an acknowledgement. A replica that has the write gets none: the
+ * delivery of a hint for a pending replica writes at ANY again, which would never end. */
 static bool co_fn hint_will_do(const outgoing *x, const replica_plan *p)
 {
     bool promised = false;
-    for (unsigned i = 0; p->cl == CL_ANY && i < p->n; i++)
-        promised |= hints_add_only_copy(x->reply_of[p->replicas[i]]);
+    for (unsigned i = 0; p->cl == CL_ANY && i < p->n; i++) {
+        gather_reply *r = x->reply_of[p->replicas[i]];
+        promised |= r && r->state != REPLY_ANSWERED && hints_add_only_copy(r);
+    }
     return promised && hints_flush(x->c->hints, x->rq->env, x->rq->err) == 0;
 }
 

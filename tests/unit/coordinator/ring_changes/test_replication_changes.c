@@ -1,5 +1,6 @@
 /* ALTER KEYSPACE as a ring change. No test repairs anything. */
 #include "coordinator/cluster/leases.h"
+#include "coordinator/hints/hints.h"
 #include "server/membership/cluster.h"
 #include "server/membership/leaving.h"
 #include "server/membership/membership_internal.h"
@@ -146,6 +147,27 @@ static void co_fn wait_for_the_only_replica(small_ring *r)
     check_sum(r, 3 * ROWS);
 }
 
+static int count_hints(node *n, err_info *err)
+{
+    (void)err;
+    return (int)hints_get_stats(coordinator_hints(n->coordinator)).kept;
+}
+
+/* The delivery of a hint for a pending replica writes at ANY too. If that stored a hint for the
+ * replica again, the hints would multiply for as long as the old replica is down. */
+static void co_fn write_at_any_without_the_only_replica(small_ring *r)
+{
+    moving_create(r, 1);
+    moving_insert(r, CL_ONE);
+    moving_limit_streams(r, 1);
+    moving_alter(r, 0, 3);
+    moving_await_step(r, 0, STEP_STREAMING);
+    sim_member_crash(&r->members[2], SIM_KILL);
+    moving_each(r, CL_ANY, "INSERT INTO m.t (k, v) VALUES (%u, 0x00)", 0, ROWS / 10);
+    small_ring_sleep_ms(r, 10000);
+    check(moving_call(r, 0, count_hints) == 10);
+}
+
 static void co_fn lose_the_leader(small_ring *r)
 {
     moving_create(r, 2);
@@ -261,6 +283,8 @@ RING_TEST(the_last_statement_wins, NO_HINTS, alter_again_and_again)
 RING_TEST(a_quorum_read_stores_its_result_on_pending_replicas, NO_HINTS, read_before_the_stream)
 RING_TEST(a_replica_that_was_down_catches_up, NO_HINTS, raise_without_a_node)
 RING_TEST(a_change_waits_for_the_only_replica, NO_HINTS, wait_for_the_only_replica)
+RING_TEST(a_pending_replica_that_has_a_write_gets_no_hint, NULL,
+          write_at_any_without_the_only_replica)
 RING_TEST(another_node_resumes_the_change, NO_HINTS, lose_the_leader)
 RING_TEST(a_leader_resumes_a_change_that_it_could_not_store, NO_HINTS "disk_reserve: 0B\n",
           fill_the_disk_of_the_leader)
@@ -278,6 +302,7 @@ TEST_MAIN()
         cmocka_unit_test(a_quorum_read_stores_its_result_on_pending_replicas),
         cmocka_unit_test(a_replica_that_was_down_catches_up),
         cmocka_unit_test(a_change_waits_for_the_only_replica),
+        cmocka_unit_test(a_pending_replica_that_has_a_write_gets_no_hint),
         cmocka_unit_test(another_node_resumes_the_change),
         cmocka_unit_test(a_leader_resumes_a_change_that_it_could_not_store),
         cmocka_unit_test(a_decommission_waits_for_the_change),
