@@ -162,7 +162,7 @@ static int co_fn delivery_send_block(delivery *d, request *rq, const hint_batch 
     return r;
 }
 
-/* Returns 1 if there may be more blocks. */
+/* Delivers the next block of hints, and counts them. Returns 1 if there may be more blocks. */
 static int co_fn deliver_block(delivery *d, err_info *err)
 {
     hints *h = d->hints;
@@ -172,12 +172,15 @@ static int co_fn deliver_block(delivery *d, err_info *err)
     request *rq = REQUEST(h->home, &a, err);
     int r = hint_store_next(h->store, &d->to->host, &a, &b, err);
     if (r > 0) {
+        const uint64_t before = d->n;
         r = delivery_send_block(d, rq, &b);
         if (r == 0 && SURPRISE("a block of hints is delivered twice"))
             r = err_set(err, ERR_TIMEOUT, "the acknowledgment was lost");
-        if (r == 0)
+        if (r == 0) {
             hint_store_delivered(h->store, &d->to->host, &b);
-        d->to->progress.done_bytes += r == 0 ? b.end - b.begin : 0;
+            atomic_fetch_add(&h->delivered, d->n - before);
+            d->to->progress.done_bytes += b.end - b.begin;
+        }
         r = r == 0 ? 1 : r;
     }
     arena_done(&a);
@@ -261,7 +264,6 @@ static void co_fn deliver_all(void *arg)
         send_deletions_ahead(&d);
     else if (r == 0)
         to->deletions_sent = (hint_batch){0};
-    atomic_fetch_add(&h->delivered, d.n);
     vec_done(&d.own);
     if (r < 0)
         REACHED("a delivery of hints is interrupted");

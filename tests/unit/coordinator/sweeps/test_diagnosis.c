@@ -1,4 +1,5 @@
 /* The problems that nodetool diagnose reports only after they have lasted for a while. */
+#include "coordinator/hints/hints.h"
 #include "tests/unit/coordinator/sweeps/data.h"
 #include "tests/unit/coordinator/sweeps/sweep.h"
 #include "tests/unit/test_main.h"
@@ -57,6 +58,23 @@ static void co_fn undelivered_hints(testbed *t)
     EXPECT(t, !reports_within(absent, "hints_undelivered", MARGIN_S));
 }
 
+/* A delivery that the throttle slows for minutes makes progress all the time. */
+static void co_fn throttled_hints(testbed *t)
+{
+    host *absent = t->hosts + LAST;
+    data_create(t, 3);
+    query_define(t->hosts, "CREATE TABLE ks.texts (k int PRIMARY KEY, v text)");
+    nodetool_insist(t->hosts, "hints/limit?throttle_kib=1");
+    host_stop(absent);
+    for (unsigned k = 0; k < 12; k++, testbed_sleep(t, 10 * SECOND)) {
+        char *insert autofree = xprintf("INSERT INTO ks.texts (k, v) VALUES (%u, '%10000u')", k, k);
+        query_insist(t->hosts, CL_ONE, insert);
+    }
+    host_start(absent);
+    EXPECT(t, !reports_within(absent, "hints_undelivered", 2 * HINTS_IDLE_S));
+    EXPECT(t, hints_get_stats(coordinator_hints(t->hosts->member->node->coordinator)).delivering);
+}
+
 /* A ring change waits for the write timeout, and the build of a view waits for a join. */
 static void co_fn stalled_join(testbed *t)
 {
@@ -74,7 +92,9 @@ static void co_fn stalled_join(testbed *t)
 
 TEST_MAIN()
 {
-    static const scenario scenarios[] = {
-        {"undelivered-hints", undelivered_hints}, {"stalled-join", stalled_join}, {0}};
+    static const scenario scenarios[] = {{"undelivered-hints", undelivered_hints},
+                                         {"throttled-hints", throttled_hints},
+                                         {"stalled-join", stalled_join},
+                                         {0}};
     return sweep_main(argc, argv, scenarios);
 }
