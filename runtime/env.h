@@ -41,6 +41,7 @@ struct env {
     unsigned worker;       /* index of this worker thread */
     unsigned workers;      /* how many the node has */
     env *const *peers;     /* all of them, by index */
+    bool is_simulated;     /* nothing may depend on the real machine, or a seed would not replay */
     bool hurried;          /* some client waits for single requests: see env_yield_if_due */
     unsigned ended_slices; /* counts the calls of env_yield_if_due that have yielded */
     struct sched *sched;   /* runtime/ only: coroutines and timers of this thread */

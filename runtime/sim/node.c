@@ -353,7 +353,10 @@ static void add_worker(sim_node *n)
     sim *s = n->sim;
     sim_worker *w = xzalloc(sizeof *w);
     w->node = n;
-    w->env = (env){.ops = &sim_ops, .worker = (unsigned)n->workers.n, .sched = &w->sched};
+    w->env = (env){.ops = &sim_ops,
+                   .is_simulated = true,
+                   .worker = (unsigned)n->workers.n,
+                   .sched = &w->sched};
     w->env.log = s->log_fn ? &n->log : NULL;
     sched_init(&w->sched, 0, false);
     w->sched.now_us = sim_now(s);

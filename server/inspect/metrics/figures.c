@@ -60,6 +60,10 @@ void node_get_figures(node *n, node_figures *ret)
     for (unsigned i = 0; i < n->ring->n_endpoints; i++)
         ret->nodes_up += n->ring->endpoints[i].alive;
     ret->nodes_down = n->ring->n_endpoints - ret->nodes_up;
+    if (n->home->is_simulated) {
+        ret->machine.cpus = n->n_workers;
+        return;
+    }
     disk_get_figures(n->config->data_file_directories.p[0], &ret->data_disk);
     disk_get_figures(n->config->commitlog_directory, &ret->commitlog_disk);
     machine_get_figures(&ret->machine);
