@@ -74,7 +74,8 @@ struct coordinator {
     struct {
         unsigned n;
         int64_t oldest_us;
-    } unreplayed; /* what the last replay left in the batch log; worker 0 */
+        int64_t full_round_us; /* when the next full round is due */
+    } unreplayed;              /* what the last replay left in the batch log; worker 0 */
 
     struct build_queue *build_queue; /* derived/ */
     struct key_lock *view_locks;

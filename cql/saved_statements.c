@@ -111,13 +111,11 @@ static size_t co_fn save_changes(saved_statements *x)
     return l.file_bytes;
 }
 
-/* Saves the cache periodically until the stop, with a longer pause after a larger file. */
-static void co_fn save_loop(void *arg)
+/* Saves the cache if it has changed. Returns the pause until the next check, which is longer after
+ * a larger file. */
+static int64_t co_fn save_periodically(void *arg)
 {
-    saved_statements *x = arg;
-    for (int64_t pause_us = CHECK_US;
-         background_sleep(&x->tasks, env_period_end(x->tasks.env, pause_us));)
-        pause_us = CHECK_US + (int64_t)save_changes(x) * PAUSE_US_PER_BYTE;
+    return CHECK_US + (int64_t)save_changes(arg) * PAUSE_US_PER_BYTE;
 }
 
 /* ---- loading ---- */
@@ -175,7 +173,7 @@ saved_statements *co_fn saved_statements_open(cql *q, env *e, const char *direct
         log_warn(e->log, "Ignoring the saved prepared statements: %s", err.text);
     x->saved_changes = prepared_cache_changes(q->by_id);
     background_init(&x->tasks, e);
-    background_spawn(&x->tasks, save_loop, x);
+    background_repeat(&x->tasks, CHECK_US, save_periodically, x);
     return x;
 }
 

@@ -23,6 +23,7 @@ struct seeds {
     env *env;
     void (*changed)(void *arg);
     void *arg;
+    int64_t created_us;
     bool looked_up;
     background tasks;
     size_t n;
@@ -70,27 +71,23 @@ static void co_fn look_up(seeds *s, seed *x)
     s->changed(s->arg);
 }
 
-/* Resolves the seeds' host names until the stop, more often during the first EAGER_US. */
-static void co_fn look_up_periodically(void *arg)
+/* Resolves the seeds' host names. Returns the time until they are resolved again. */
+static int64_t co_fn look_up_all(void *arg)
 {
     seeds *s = arg;
-    int64_t eager_until = env_mono_us(s->env) + EAGER_US;
-    int64_t period_us;
-    do {
-        for (size_t i = 0; i < s->n && !background_is_stopping(&s->tasks); i++)
-            if (!s->all[i].is_literal)
-                look_up(s, &s->all[i]);
-        s->looked_up = true;
-        env_signal_change(s->env);
-        period_us = env_mono_us(s->env) < eager_until ? EAGER_PERIOD_US : PERIOD_US;
-    } while (background_sleep(&s->tasks, env_period_end(s->env, period_us)));
+    for (size_t i = 0; i < s->n && !background_is_stopping(&s->tasks); i++)
+        if (!s->all[i].is_literal)
+            look_up(s, &s->all[i]);
+    s->looked_up = true;
+    env_signal_change(s->env);
+    return env_mono_us(s->env) < s->created_us + EAGER_US ? EAGER_PERIOD_US : PERIOD_US;
 }
 
 seeds *seeds_new(env *home, const char *const *names, size_t n, void (*changed)(void *arg),
                  void *arg)
 {
     seeds *s = xzalloc(sizeof *s + n * sizeof *s->all);
-    *s = (seeds){.env = home, .changed = changed, .arg = arg, .looked_up = true, .n = n};
+    *s = (seeds){home, changed, arg, env_mono_us(home), .looked_up = true, .n = n};
     background_init(&s->tasks, home);
     for (size_t i = 0; i < n; i++) {
         seed *x = &s->all[i];
@@ -102,7 +99,7 @@ seeds *seeds_new(env *home, const char *const *names, size_t n, void (*changed)(
         s->looked_up &= x->is_literal;
     }
     if (!s->looked_up)
-        background_spawn(&s->tasks, look_up_periodically, s);
+        background_repeat(&s->tasks, 0, look_up_all, s);
     return s;
 }
 

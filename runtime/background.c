@@ -8,6 +8,7 @@ typedef struct task {
     void co_fn (*fn)(void *arg);
     void *arg;
     int64_t period_us;
+    int64_t co_fn (*step)(void *arg); /* instead of fn: it returns the next period */
 } task;
 
 typedef struct sleeper {
@@ -47,13 +48,21 @@ static void co_fn repeat(void *arg)
 {
     task t = *(task *)arg;
     while (background_sleep(t.owner, env_period_end(t.owner->env, t.period_us)))
-        t.fn(t.arg);
+        if (t.step)
+            t.period_us = t.step(t.arg);
+        else
+            t.fn(t.arg);
 }
 
 void background_every(background *b, int64_t period_us, void co_fn (*fn)(void *arg), void *arg)
 {
     must(period_us > 0);
     background_spawn(b, repeat, &(task){b, fn, arg, period_us});
+}
+
+void background_repeat(background *b, int64_t first_us, int64_t co_fn (*fn)(void *arg), void *arg)
+{
+    background_spawn(b, repeat, &(task){b, NULL, arg, first_us, fn});
 }
 
 bool co_fn background_wait_for(background *b, co_event *wake, int64_t deadline)

@@ -30,6 +30,9 @@ void co_fn background_run(background *b, void co_fn (*fn)(void *arg), void *arg)
 /* Spawns a loop that calls fn(arg) after each period, until the stop. A period of whole seconds is
  * rounded as in env_period_end. */
 void background_every(background *b, int64_t period_us, void co_fn (*fn)(void *arg), void *arg);
+/* The same with a period that varies: fn is first called after `first_us`, and returns the time
+ * until its next call. */
+void background_repeat(background *b, int64_t first_us, int64_t co_fn (*fn)(void *arg), void *arg);
 
 /* Sleeps until the deadline. Returns false, without further delay, once the stop has begun. */
 bool co_fn background_sleep(background *b, int64_t deadline);

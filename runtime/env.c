@@ -129,7 +129,9 @@ int co_wait(env *e, co_event *v, int64_t deadline)
 int64_t env_period_end(env *e, int64_t period_us)
 {
     const int64_t end_us = env_mono_us(e) + period_us;
-    return period_us % SECOND_US ? end_us : (end_us + SECOND_US / 2) / SECOND_US * SECOND_US;
+    return period_us < SECOND_US || period_us % SECOND_US
+               ? end_us
+               : (end_us + SECOND_US / 2) / SECOND_US * SECOND_US;
 }
 
 bool co_fn env_await_change(env *e, int64_t deadline)
@@ -140,9 +142,18 @@ bool co_fn env_await_change(env *e, int64_t deadline)
     return true;
 }
 
+static void signal_change(void *arg)
+{
+    env *e = arg;
+    co_signal(e, &e->sched->changed);
+}
+
 void env_signal_change(env *e)
 {
-    co_signal(e, &e->sched->changed);
+    if (env_here() && env_here() != e)
+        env_post(e, signal_change, e);
+    else
+        signal_change(e);
 }
 
 static waiter *take_waiter(co_event *v)

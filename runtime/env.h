@@ -95,7 +95,8 @@ void co_signal(env *e, co_event *v);
  * the deadline, and about once a second, so that a missed signal is only a delay. Returns false if
  * the deadline has already passed. Work that a stop must end uses background_await. */
 bool co_fn env_await_change(env *e, int64_t deadline);
-/* Wakes the coroutines that wait in env_await_change. Call it on e's thread. */
+/* Wakes the coroutines that wait in env_await_change. Call it on e's thread, or on a coroutine of
+ * another worker. */
 void env_signal_change(env *e);
 /* Returns the time at which periodic work that waits from now is due again. A period of whole
  * seconds ends at the nearest whole second of the monotonic clock, so that an idle worker wakes

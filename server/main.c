@@ -22,7 +22,7 @@
 #include "server/process/options.h"
 #include "server/process/temporary.h"
 
-enum { POLL_US = 10000, PARENT_POLL_US = 1000000 };
+enum { PARENT_POLL_US = 1000000 };
 
 typedef struct daemon_process {
     char **argv;
@@ -46,7 +46,7 @@ static void co_fn wait_for_start(daemon_process *d)
 {
     while (d->starting && d->node->storage && !join_is_waiting(d->node)) {
         join_stop_asking_seeds(d->node);
-        env_sleep_us(d->node->home, POLL_US);
+        env_await_change(d->node->home, NO_DEADLINE);
     }
 }
 
@@ -161,6 +161,7 @@ static void co_fn start(void *arg)
     if (r == 0)
         r = node_join(d->node, &err);
     d->starting = false;
+    env_signal_change(home);
     if (d->stopping) /* before the node had joined: stop() does the rest */
         return;
     if (r < 0) {
@@ -171,7 +172,6 @@ static void co_fn start(void *arg)
         return;
     }
     d->started = true;
-    env_signal_change(home);
     daemon_ready(&d->link);
     if (d->options.temporary) {
         temporary_announce(&d->temporary, d->config);

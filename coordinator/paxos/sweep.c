@@ -20,7 +20,6 @@ enum {
     DURATION_FACTOR = 10,
     CONCURRENCY = 16,
     COMPACT_SHARE = 4, /* compact once a quarter of the table's size was freed */
-    STOP_POLL_US = 10000
 };
 
 typedef struct sweeper {
@@ -237,6 +236,7 @@ static int co_fn compact_if_worthwhile(coordinator *c, err_info *err)
     s->compacting = true;
     int r = storage_compact(c->storage, id, err);
     s->compacting = false;
+    env_signal_change(c->home);
     return r;
 }
 
@@ -308,6 +308,6 @@ void co_fn sweeper_stop_compaction(coordinator *c)
 {
     while (c->sweeper->compacting) {
         stop_compactions(c);
-        env_sleep_us(c->home, STOP_POLL_US);
+        env_await_change(c->home, NO_DEADLINE);
     }
 }

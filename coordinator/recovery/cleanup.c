@@ -8,7 +8,7 @@
 #include "storage/maintenance/excise.h"
 #include "storage/maintenance/maintenance.h"
 
-enum { POLL_US = 1000000, BUSY_US = 5000000, NO_SPACE_US = 10000000, FAILED_US = 300000000 };
+enum { BUSY_US = 5000000, NO_SPACE_US = 10000000, FAILED_US = 300000000 };
 
 /* ---- nodetool cleanup ---- */
 
@@ -239,6 +239,6 @@ void co_fn cleanup_loop(void *arg)
         else if (is_settled(c) && !may_get_old_reads(c))
             background_sleep_us(&c->tasks, clean(c, &is_announced));
         else
-            background_sleep(&c->tasks, env_period_end(c->home, POLL_US));
+            background_await(&c->tasks, NO_DEADLINE);
     }
 }

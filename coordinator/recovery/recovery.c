@@ -8,7 +8,7 @@
 #include "storage/maintenance/excise.h"
 #include "storage/maintenance/maintenance.h"
 
-enum { SAVE_PAUSE_US = 1000000, STOP_POLL_US = 10000 };
+enum { SAVE_PAUSE_US = 1000000, STOP_AGAIN_US = 100000 };
 
 /* ---- the work on one keyspace ---- */
 
@@ -159,11 +159,12 @@ void recovery_start(coordinator *c)
         background_spawn(&c->tasks, cleanup_loop, c);
 }
 
+/* Cleanup runs one compaction after another, so the request to stop is repeated. */
 void co_fn recovery_stop(coordinator *c)
 {
     while (c->recovery->is_cleaning || recovery_is_discarding(c)) {
         storage_stop_compactions(c->storage, COMPACTION_CLEANUP);
-        env_sleep_us(c->home, STOP_POLL_US);
+        co_wait(c->home, &c->holdings->changed, env_mono_us(c->home) + STOP_AGAIN_US);
     }
 }
 

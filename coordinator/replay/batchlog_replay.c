@@ -104,10 +104,13 @@ static int co_fn visit(batchlog_scan *scan, request *rq, batchlog_entry *e)
     return 0;
 }
 
-/* Returns the time until the next round. */
-static int64_t co_fn replay_all(coordinator *c, bool full)
+/* Replays the logged batches that are due, with a full round every FULL_ROUND_US. Returns the time
+ * until the next round. */
+static int64_t co_fn replay_all(void *arg)
 {
+    coordinator *c = arg;
     err_info ignored;
+    const bool full = env_mono_us(c->home) >= c->unreplayed.full_round_us;
     replay_round round = {full};
     batchlog_scan scan = {c, visit, &round};
     if (!current_ring_is_known(c, c->home))
@@ -115,26 +118,13 @@ static int64_t co_fn replay_all(coordinator *c, bool full)
     batchlog_scan_run(&scan, &ignored);
     c->unreplayed.n = round.failed;
     c->unreplayed.oldest_us = round.oldest_us;
+    if (full)
+        c->unreplayed.full_round_us = env_mono_us(c->home) + FULL_ROUND_US;
     int64_t pause_us = BUSY_ROUND_US + PAUSE_FACTOR * scan.reading_us;
     return round.kept && pause_us < ROUND_US ? pause_us : ROUND_US;
 }
 
-/* Replays the logged batches that are due, in rounds, until the stop. Runs a full round every
- * FULL_ROUND_US. */
-static void co_fn replay_loop(void *arg)
-{
-    coordinator *c = arg;
-    env *e = c->home;
-    int64_t pause_us = ROUND_US, full_us = 0;
-    while (background_sleep(&c->tasks, env_period_end(e, pause_us))) {
-        bool full = env_mono_us(e) >= full_us;
-        pause_us = replay_all(c, full);
-        if (full)
-            full_us = env_mono_us(e) + FULL_ROUND_US;
-    }
-}
-
 void batchlog_start(coordinator *c)
 {
-    background_spawn(&c->tasks, replay_loop, c);
+    background_repeat(&c->tasks, ROUND_US, replay_all, c);
 }

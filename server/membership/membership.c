@@ -65,7 +65,7 @@ static int co_fn advance_to_step(membership *m, uint64_t began, transition_step 
             return r;
         membership_note_wait(m, err);
         membership_log_progress(m);
-        background_sleep_us(&m->node->cluster_tasks, RETRY_US);
+        background_await(&m->node->cluster_tasks, NO_DEADLINE);
     }
 }
 
@@ -81,7 +81,7 @@ static int co_fn wait_for_acks(membership *m, err_info *err)
         int r = acks_wait(m, epoch, err);
         if (r != ERR_UNAVAILABLE || membership_is_stopping(m))
             return r;
-        background_sleep_us(&m->node->cluster_tasks, RETRY_US);
+        background_await(&m->node->cluster_tasks, NO_DEADLINE);
     }
     return 0;
 }

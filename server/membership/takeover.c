@@ -72,8 +72,7 @@ static void co_fn learn(void *arg)
         ring *r = gossiper_ring(m->node->gossiper);
         code = agreement_learn(m, &r->change, &err);
         ring_unref(r);
-    } while (code == ERR_BOOTSTRAPPING &&
-             background_sleep_us(&m->node->cluster_tasks, LOST_LEADER_POLL_US));
+    } while (code == ERR_BOOTSTRAPPING && background_await(&m->node->cluster_tasks, NO_DEADLINE));
     if (code < 0 && code != ERR_BOOTSTRAPPING)
         log_warn(m->node->home->log, "Failed to save the topology change: %s", err.text);
     must(m->learning);

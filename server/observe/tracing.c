@@ -140,6 +140,16 @@ static bool has_others(const record *x)
     return others;
 }
 
+/* Counts one record less, and wakes tracing_finish during a drain or a stop. The stop may free the
+ * node as soon as the count is zero. */
+static void end_writing(node *n)
+{
+    env *home = n->home;
+    const bool is_awaited = !node_is_steady(n);
+    if (atomic_fetch_sub(&n->tracing->writing, 1) == 1 && is_awaited)
+        env_signal_change(home);
+}
+
 /* Writes the session last, so that a client that sees it also finds the events of all replicas. */
 static void co_fn write_record(void *arg)
 {
@@ -154,7 +164,7 @@ static void co_fn write_record(void *arg)
         write_rows(x, s, "sessions", put_session);
     schema_unref(s);
     arena_done(&x->events.memory);
-    atomic_fetch_sub(&x->node->tracing->writing, 1);
+    end_writing(x->node);
     free(x);
 }
 
@@ -167,7 +177,7 @@ static void start_writing(node *n, record *x)
         env_spawn(x->env, write_record, x);
         return;
     }
-    atomic_fetch_sub(&n->tracing->writing, 1);
+    end_writing(n);
     arena_done(&x->events.memory);
     free(x);
 }
@@ -251,5 +261,5 @@ tracer *tracing_tracer(tracing *t)
 void co_fn tracing_finish(node *n)
 {
     while (atomic_load(&n->tracing->writing))
-        env_sleep_us(n->home, 1000);
+        env_await_change(n->home, NO_DEADLINE);
 }

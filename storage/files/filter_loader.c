@@ -50,17 +50,15 @@ void co_fn filter_loader_load_all(storage *s)
         load_table(s, t);
 }
 
-/* Loads the missing filters now, and then periodically until the stop. */
-static void co_fn keep_filters_loaded(void *arg)
+/* Loads the missing filters. Returns the time until the next check. */
+static int64_t co_fn keep_filters_loaded(void *arg)
 {
-    storage *s = arg;
-    do
-        filter_loader_load_all(s);
-    while (background_sleep(&s->tasks, env_period_end(s->env, PERIOD_US)));
+    filter_loader_load_all(arg);
+    return PERIOD_US;
 }
 
 void filter_loader_start(storage *s)
 {
     must_be_home(s);
-    background_spawn(&s->tasks, keep_filters_loaded, s);
+    background_repeat(&s->tasks, 0, keep_filters_loaded, s);
 }

@@ -8,7 +8,7 @@
 #include "storage/snapshot/snapshot_internal.h"
 #include "storage/table/table.h"
 
-enum { ID_SUFFIX = 33, MANIFEST_MAX = 64 << 20, EXPIRY_POLL_US = 1000000, EXPIRY_RETRY_MS = 60000 };
+enum { ID_SUFFIX = 33, MANIFEST_MAX = 64 << 20, EXPIRY_RETRY_MS = 60000 };
 
 /* ---- walking all: <data>/<keyspace>/<table>-<id>/snapshots/<tag> ---- */
 
@@ -426,7 +426,7 @@ static void co_fn expire(void *arg)
     while (x->next_expiry_ms && !background_is_stopping(&s->tasks)) {
         clear_job j = {.storage = s, .expired_by_ms = env_now_us(s->env) / 1000};
         if (j.expired_by_ms < x->next_expiry_ms) {
-            background_sleep(&s->tasks, env_period_end(s->env, EXPIRY_POLL_US));
+            background_await(&s->tasks, NO_DEADLINE);
             continue;
         }
         x->next_expiry_ms = 0;

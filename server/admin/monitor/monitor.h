@@ -73,8 +73,9 @@ typedef enum contact {
 } contact;
 enum { SILENT_AFTER_US = 2000000 };
 int co_fn reports_handle(admin_request *q);
-/* Asks the nodes for new reports, without waiting. */
-void reports_collect(monitor *m);
+/* Asks the nodes for new reports, without waiting. A node is asked at most once a second. Returns
+ * the time at which the next one may be asked. */
+int64_t reports_collect(monitor *m);
 /* Renews only this node's report, and may reuse the results of checks that read data. */
 void co_fn reports_refresh_own(monitor *m);
 /* Counts the node as silent until its next report. */

@@ -1,4 +1,6 @@
 /* overview.c: the dashboard's first screen, from what has been collected. */
+#include <sys/param.h>
+
 #include "cql/auth/login.h"
 #include "server/admin/monitor/monitor.h"
 #include "server/backup/backup.h"
@@ -10,7 +12,6 @@ enum {
     PASSWORD_READ_US = 2000000,
     DIAGNOSIS_WAIT_US = 3000000,
     BACKUPS_EVERY_US = 30000000,
-    LOOK_AGAIN_US = 50000,
 };
 
 /* If system_auth cannot be read, the last finding stays. */
@@ -22,6 +23,7 @@ static void co_fn check_password(void *arg)
     q.rq.deadline = env_mono_us(q.rq.env) + PASSWORD_READ_US;
     cql_default_password_is_valid(q.node->cql, &q.rq, &m->default_password.valid);
     m->default_password.next_us = env_mono_us(q.rq.env) + PASSWORD_EVERY_US;
+    env_signal_change(q.rq.env);
     request_done(&q);
 }
 
@@ -80,8 +82,8 @@ static void co_fn await_new_reports(monitor *m)
     while (!m->admin->stopping && env_mono_us(home) < until &&
            (reports_are_awaited(m, since_us) || backups_get_health(b).is_checking ||
             m->default_password.next_us == NO_DEADLINE)) {
-        reports_collect(m);
-        env_sleep_us(home, LOOK_AGAIN_US);
+        const int64_t next_question_us = reports_collect(m);
+        env_await_change(home, MIN(until, next_question_us));
     }
 }
 

@@ -5,6 +5,7 @@
  */
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "server/admin/monitor/monitor.h"
@@ -184,31 +185,26 @@ static json_t *co_fn judge(admin_request *q)
     return verdict_for_journal(q, of_all);
 }
 
-/* Periodically evaluates the node's health, and records the findings in the journal. The pause
- * grows with the time that an evaluation takes. */
-static void co_fn record_findings(void *arg)
+/* Evaluates the node's health, and records the findings in the journal. Returns the pause until the
+ * next evaluation, which grows with the time that this one took. */
+static int64_t co_fn record_findings(void *arg)
 {
     monitor *m = arg;
-    env *home = m->admin->home;
-    for (int64_t pause_us = JUDGE_MIN_US;
-         background_sleep(&m->tasks, env_period_end(home, pause_us));) {
-        admin_request q;
-        int64_t began_us = env_mono_us(home);
-        request_init(&q, m->admin);
-        q.json = judge(&q);
-        if (!background_is_stopping(&m->tasks))
-            journal_set_findings(&m->journal, now_ms(m), json_object_get(q.json, "reasons"));
-        request_done(&q);
-        pause_us = JUDGE_PAUSE_FACTOR * (env_mono_us(home) - began_us);
-        pause_us = pause_us < JUDGE_MIN_US ? JUDGE_MIN_US : pause_us;
-        pause_us = pause_us > JUDGE_MAX_US ? JUDGE_MAX_US : pause_us;
-    }
+    admin_request q;
+    const int64_t began_us = env_mono_us(m->admin->home);
+    request_init(&q, m->admin);
+    q.json = judge(&q);
+    if (!background_is_stopping(&m->tasks))
+        journal_set_findings(&m->journal, now_ms(m), json_object_get(q.json, "reasons"));
+    request_done(&q);
+    const int64_t pause_us = JUDGE_PAUSE_FACTOR * (env_mono_us(m->admin->home) - began_us);
+    return pause_us < JUDGE_MIN_US ? JUDGE_MIN_US : MIN(pause_us, JUDGE_MAX_US);
 }
 
 void recorder_start(monitor *m)
 {
     background_spawn(&m->tasks, record_events, m);
-    background_spawn(&m->tasks, record_findings, m);
+    background_repeat(&m->tasks, JUDGE_MIN_US, record_findings, m);
 }
 
 void recorder_note_request(admin_request *q)

@@ -3,6 +3,7 @@
  * Format: docs/internals/formats.md, "relayed requests".
  */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/alloc.h"
 #include "coordinator/stream/stream.h"
@@ -179,6 +180,7 @@ static void co_fn ask(void *arg)
     s->result = r < 0 ? r : take_report(s, buf_view(&q.text));
     request_done(&q);
     s->asking = false;
+    env_signal_change(s->monitor->admin->home);
 }
 
 static source *source_of(monitor *m, const char *address)
@@ -210,22 +212,26 @@ static void sweep(monitor *m)
     }
 }
 
-void reports_collect(monitor *m)
+int64_t reports_collect(monitor *m)
 {
     const ring *r = m->admin->node->ring;
-    int64_t now = env_mono_us(m->admin->home);
+    int64_t now = env_mono_us(m->admin->home), next_us = now + ASK_EVERY_US;
     for (const endpoint *e = r->endpoints; e < r->endpoints + r->n_endpoints; e++) {
         source *s = source_of(m, e->address);
         s->in_ring = true;
-        if (s->asking || now - s->asked_us < ASK_EVERY_US ||
-            (s->result == ERR_NOT_SUPPORTED && s->generation == e->generation))
+        if (s->asking || (s->result == ERR_NOT_SUPPORTED && s->generation == e->generation))
             continue;
+        if (now - s->asked_us < ASK_EVERY_US) {
+            next_us = MIN(next_us, s->asked_us + ASK_EVERY_US);
+            continue;
+        }
         s->asking = true;
         s->asked_us = now;
         s->generation = e->generation;
         background_spawn(&m->collecting, ask, s);
     }
     sweep(m);
+    return next_us;
 }
 
 void co_fn reports_refresh_own(monitor *m)

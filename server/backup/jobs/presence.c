@@ -83,6 +83,7 @@ static void co_fn check(void *arg)
     task_done(&t);
     p->checked_us = env_mono_us(b->node->home);
     p->is_running = false;
+    env_signal_change(b->node->home);
 }
 
 static void start_check(backups *b)

@@ -177,8 +177,7 @@ int co_fn backups_ship_segment(void *arg, const char *path, uint64_t size, err_i
     int r;
     do
         r = run_locked(s, upload_segment, &(segment_upload){path, size}, err);
-    while (r == ERR_UNAUTHORIZED && is_new(n) &&
-           background_sleep_us(&n->backups->tasks, OBSERVE_US));
+    while (r == ERR_UNAUTHORIZED && is_new(n) && background_await(&n->backups->tasks, NO_DEADLINE));
     return r;
 }
 

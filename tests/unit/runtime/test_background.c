@@ -47,6 +47,24 @@ static void co_fn a_stop_waits_for_the_current_period(module *m)
     check(m->begun == 2 && m->ended == 2 && env_mono_us(m->env) < before_us + SECOND);
 }
 
+static int64_t count_and_pause_longer(void *arg)
+{
+    module *m = arg;
+    return ++m->begun * (int64_t)(10 * SECOND);
+}
+
+static void co_fn a_task_chooses_its_next_period(module *m)
+{
+    background_repeat(&m->tasks, 0, count_and_pause_longer, m);
+    env_sleep_us(m->env, SECOND / 100);
+    check(m->begun == 1);
+    env_sleep_us(m->env, 25 * SECOND);
+    check(m->begun == 2);
+    env_sleep_us(m->env, 10 * SECOND);
+    background_stop(&m->tasks);
+    check(m->begun == 3);
+}
+
 static void co_fn an_event_wakes_only_its_sleeper(module *m)
 {
     background_spawn(&m->tasks, work_when_wanted, m);
@@ -137,14 +155,12 @@ static void co_fn a_stop_waits_for_a_posted_coroutine(module *m)
 /* The cases share one background, so each also starts it again after a stop. */
 static void co_fn run_main(void *arg)
 {
-    void (*cases[])(module * m) = {a_stop_waits_for_the_current_period,
-                                   an_event_wakes_only_its_sleeper,
-                                   nothing_sleeps_after_the_stop,
-                                   a_stop_waits_for_a_posted_coroutine,
-                                   a_signal_or_a_stop_ends_a_wait_at_once,
-                                   a_missed_signal_only_delays,
-                                   a_wait_ends_at_its_deadline,
-                                   periods_of_whole_seconds_end_together};
+    void (*cases[])(module * m) = {
+        a_stop_waits_for_the_current_period,  a_task_chooses_its_next_period,
+        an_event_wakes_only_its_sleeper,      nothing_sleeps_after_the_stop,
+        a_stop_waits_for_a_posted_coroutine,  a_signal_or_a_stop_ends_a_wait_at_once,
+        a_missed_signal_only_delays,          a_wait_ends_at_its_deadline,
+        periods_of_whole_seconds_end_together};
     module m = {.env = arg};
     co_event_init(&m.wanted);
     background_init(&m.tasks, m.env);
