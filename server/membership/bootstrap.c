@@ -218,12 +218,12 @@ static bool has_live_member(node *n)
     return false;
 }
 
-/* Waits until a member is up and all live nodes have this node's schema. Without a live member, a
+/* Waits until all live nodes gossip this node's schema version, and a member has confirmed it. A
  * node that lacks the schema would find nothing to stream, and join without its data. */
 static void co_fn wait_for_schema(node *n)
 {
-    while (node_is_in_cluster(n) &&
-           !(schema_sync_agrees(n->cluster->schema_sync) && has_live_member(n)))
+    schema_sync *s = n->cluster->schema_sync;
+    while (node_is_in_cluster(n) && !(schema_sync_agrees(s) && schema_sync_fetch(s)))
         background_await(&n->cluster_tasks, NO_DEADLINE);
 }
 

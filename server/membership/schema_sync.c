@@ -105,6 +105,19 @@ bool schema_sync_agrees(schema_sync *s)
     return true;
 }
 
+bool co_fn schema_sync_fetch(schema_sync *s)
+{
+    ring *r = ring_ref(s->node->ring);
+    bool is_fetched = false;
+    for (unsigned i = 0; i < r->n_endpoints && !is_fetched; i++) {
+        const endpoint *e = &r->endpoints[i];
+        is_fetched = i != r->local && e->alive && e->status != ENDPOINT_JOINING &&
+                     pull_from(s->node, e->address) == 0;
+    }
+    ring_unref(r);
+    return is_fetched;
+}
+
 /* ---- announcing ---- */
 
 static void send_event(void *arg, const char *change, const char *target, const char *keyspace,

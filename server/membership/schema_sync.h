@@ -21,3 +21,7 @@ void schema_sync_stop(schema_sync *s);
 bool schema_sync_compare(schema_sync *s, const char *peer);
 /* Calls schema_sync_compare for the live nodes. Returns true if all have this node's version. */
 bool schema_sync_agrees(schema_sync *s);
+/* Asks the live members in turn until one answers, and pulls its schema if that differs. Returns
+ * false if none has answered. Gossip cannot replace this: what a restarted node says about a peer
+ * that it has not yet reached is as old as its saved peer list. */
+bool co_fn schema_sync_fetch(schema_sync *s);

@@ -94,6 +94,46 @@ static void co_fn replace_during_a_partition(small_ring *r)
     check(small_ring_select(r, 2, CL_ONE, "SELECT k FROM ks.t") == 1);
 }
 
+static void note_gossip_start(void *arg, int64_t mono_us, const char *node, log_level level,
+                              const char *text)
+{
+    (void)mono_us, (void)level;
+    *(bool *)arg |= strcmp(node, "n3") == 0 && strstr(text, "waiting for ring information");
+}
+
+/* The second member has restarted, and knows the first only from its saved peer list, with the
+ * schema version of an empty ring. It tells the replacement, which then reaches only the first. */
+static void co_fn replace_with_outdated_gossip(small_ring *r)
+{
+    static bool is_gossiping;
+    sim_member *m = r->members;
+    sim_disk *empty = sim_node_copy_disk(m[3].host);
+    check(small_ring_query(r, 0, CL_ALL, "INSERT INTO ks.t (k, c) VALUES (1, 0)") == 0);
+    for (unsigned i = 0; i < 3; i++)
+        sim_member_crash(&m[i], SIM_KILL);
+    sim_node_restore_disk(m[2].host, empty);
+    sim_disk_free(empty);
+    sim_cut(m[0].host, m[1].host, true);
+    sim_cut(m[0].host, m[2].host, true);
+    small_ring_start(r, 0);
+    small_ring_start(r, 1);
+    m[2].config->replace_address_first_boot = m[2].address;
+    sim_log(r->sim, LOG_INFO, note_gossip_start, &is_gossiping);
+    check(sim_member_start(&m[2], 0) == ERR_TIMEOUT); /* it goes on starting */
+    for (unsigned i = 0; !is_gossiping; i++) {
+        check(i < 100 * OUTAGE_MS);
+        env_sleep_us(sim_env(r->sim), 10);
+    }
+    sim_cut(m[1].host, m[2].host, true);
+    sim_cut(m[0].host, m[2].host, false);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    sim_cut(m[1].host, m[2].host, false);
+    small_ring_sleep_ms(r, 2 * OUTAGE_MS);
+    for (unsigned i = 0; i < 2; i++)
+        sim_member_crash(&m[i], SIM_KILL);
+    check(small_ring_select(r, 2, CL_ONE, "SELECT k FROM ks.t") == 1);
+}
+
 static int ranges_move(coordinator *c, request *rq, const table *t, const void *arg)
 {
     (void)t, (void)arg;
@@ -240,6 +280,12 @@ static void a_replacement_without_live_peers_waits_for_the_schema(void **state)
     small_ring_run(NULL, replace_during_a_partition);
 }
 
+static void a_replacement_asks_a_member_for_its_schema(void **state)
+{
+    (void)state;
+    small_ring_run("auto_repair: {enabled: false}\n", replace_with_outdated_gossip);
+}
+
 static void cleanup_is_refused_while_ranges_move(void **state)
 {
     (void)state;
@@ -252,6 +298,7 @@ TEST_MAIN()
         cmocka_unit_test(without_hints_a_batch_waits_for_its_last_replica),
         cmocka_unit_test(a_replica_without_its_data_takes_writes_but_no_reads),
         cmocka_unit_test(a_replacement_without_live_peers_waits_for_the_schema),
+        cmocka_unit_test(a_replacement_asks_a_member_for_its_schema),
         cmocka_unit_test(a_node_without_bootstrap_waits_for_the_ring_and_the_schema),
         cmocka_unit_test(unavailable_means_that_nothing_was_written),
         cmocka_unit_test(an_index_created_during_a_stream_has_the_streamed_rows),
