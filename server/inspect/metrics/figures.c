@@ -43,7 +43,6 @@ void node_get_figures(node *n, node_figures *ret)
         .load_bytes = storage_load_bytes(n->storage),
         .pending_compactions = storage_pending_compactions(n->storage, NULL),
         .hints = hints_get_stats(coordinator_hints(n->coordinator)),
-        .resident_bytes = process_resident_bytes(),
         .client_memory_bytes = memory_held(&n->client_memory),
         .replica_memory_bytes = memory_held(&n->replica_memory),
         .waiting_for_memory = n->client_memory.waiting,
@@ -64,6 +63,7 @@ void node_get_figures(node *n, node_figures *ret)
         ret->machine.cpus = n->n_workers;
         return;
     }
+    ret->resident_bytes = process_resident_bytes();
     disk_get_figures(n->config->data_file_directories.p[0], &ret->data_disk);
     disk_get_figures(n->config->commitlog_directory, &ret->commitlog_disk);
     machine_get_figures(&ret->machine);
