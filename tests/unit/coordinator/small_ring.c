@@ -10,6 +10,17 @@ void co_fn small_ring_sleep_ms(small_ring *r, int64_t ms)
     env_sleep_us(sim_env(r->sim), ms * 1000);
 }
 
+void small_ring_fix_tokens(small_ring *r, unsigned n)
+{
+    static const char *tokens[] = {"1000000000000000000", "3000000000000000000",
+                                   "7000000000000000000", "5000000000000000000"};
+    check(n <= ARRAY_LEN(tokens));
+    for (unsigned i = 0; i < n; i++) {
+        r->members[i].config->num_tokens = 1;
+        r->members[i].config->initial_token = (config_list){&tokens[i], 1};
+    }
+}
+
 void co_fn small_ring_start(small_ring *r, unsigned member)
 {
     check(sim_member_start(&r->members[member], PATIENCE_US) == 0);

@@ -39,9 +39,10 @@ static int co_fn compact_roles(node *n, err_info *err)
     return r < 0 ? r : storage_compact(n->storage, &id, err);
 }
 
-/* The replica of the role is one of the first two members, which then see a hundred days pass. */
+/* The replica of the role is the first member. The first two see a hundred days pass. */
 static void co_fn return_with_a_stale_copy(small_ring *r)
 {
+    small_ring_fix_tokens(r, NODES);
     for (unsigned i = 0; i < NODES; i++)
         small_ring_start(r, i);
     small_ring_sleep_ms(r, SETTLE_MS);

@@ -111,10 +111,10 @@ static void co_fn start_fourth(void *arg)
 /* Returns whether a node joins while the only replica of some of its roles is down. */
 static bool co_fn joins_beside_a_dead_node(small_ring *r)
 {
+    small_ring_fix_tokens(r, 4);
     for (unsigned i = 0; i < 3; i++)
         small_ring_start(r, i);
     crash(r, 2, 2);
-    r->members[3].config->allocate_tokens_factor = 0;
     env_spawn(sim_env(r->sim), start_fourth, r);
     small_ring_sleep_ms(r, 2 * OUTAGE_MS);
     const bool has_joined = sim_member_serves(&r->members[3]);

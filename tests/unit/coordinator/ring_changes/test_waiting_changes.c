@@ -214,9 +214,9 @@ static void co_fn join_beside_a_dead_replica(small_ring *r)
 
 static void co_fn join_beside_dead_roles(small_ring *r)
 {
+    small_ring_fix_tokens(r, 4);
     start_first(r, 3);
     take_down(r, 2);
-    r->members[3].config->allocate_tokens_factor = 0;
     launch(r, 3);
     await_listed_wait(r, 2, "keyspace system_auth");
     sim_member_crash(&r->members[3], SIM_KILL);
