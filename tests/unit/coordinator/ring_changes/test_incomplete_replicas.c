@@ -59,17 +59,24 @@ static void isolate_replacement(small_ring *r, bool cut)
         sim_cut(r->members[i].host, r->members[2].host, cut);
 }
 
-static void note_first_peer(void *arg, int64_t mono_us, const char *node, log_level level,
-                            const char *text)
+typedef struct awaited_line {
+    const char *text;
+    bool is_logged;
+} awaited_line;
+
+/* Notes that the replacement has logged an awaited_line. */
+static void note_line(void *arg, int64_t mono_us, const char *node, log_level level,
+                      const char *text)
 {
+    awaited_line *line = arg;
     (void)mono_us, (void)level;
-    *(bool *)arg |= strcmp(node, "n3") == 0 && strstr(text, "is now UP");
+    line->is_logged |= strcmp(node, "n3") == 0 && strstr(text, line->text);
 }
 
 /* The replacement is cut off after it has seen a peer, and before it has the schema. */
 static void co_fn replace_during_a_partition(small_ring *r)
 {
-    static bool has_peer;
+    static awaited_line first_peer = {"is now UP"};
     sim_member *m = &r->members[2];
     sim_disk *empty = sim_node_copy_disk(r->members[3].host);
     check(small_ring_query(r, 0, CL_ALL, "INSERT INTO ks.t (k, c) VALUES (1, 0)") == 0);
@@ -78,9 +85,9 @@ static void co_fn replace_during_a_partition(small_ring *r)
     sim_disk_free(empty);
     small_ring_sleep_ms(r, OUTAGE_MS);
     m->config->replace_address_first_boot = m->address;
-    sim_log(r->sim, LOG_INFO, note_first_peer, &has_peer);
+    sim_log(r->sim, LOG_INFO, note_line, &first_peer);
     check(sim_member_start(m, 0) == ERR_TIMEOUT); /* it goes on starting */
-    for (unsigned i = 0; !has_peer; i++) {
+    for (unsigned i = 0; !first_peer.is_logged; i++) {
         check(i < OUTAGE_MS);
         small_ring_sleep_ms(r, 1);
     }
@@ -94,18 +101,11 @@ static void co_fn replace_during_a_partition(small_ring *r)
     check(small_ring_select(r, 2, CL_ONE, "SELECT k FROM ks.t") == 1);
 }
 
-static void note_gossip_start(void *arg, int64_t mono_us, const char *node, log_level level,
-                              const char *text)
-{
-    (void)mono_us, (void)level;
-    *(bool *)arg |= strcmp(node, "n3") == 0 && strstr(text, "waiting for ring information");
-}
-
 /* The second member has restarted, and knows the first only from its saved peer list, with the
  * schema version of an empty ring. It tells the replacement, which then reaches only the first. */
 static void co_fn replace_with_outdated_gossip(small_ring *r)
 {
-    static bool is_gossiping;
+    static awaited_line gossip_start = {"waiting for ring information"};
     sim_member *m = r->members;
     sim_disk *empty = sim_node_copy_disk(m[3].host);
     check(small_ring_query(r, 0, CL_ALL, "INSERT INTO ks.t (k, c) VALUES (1, 0)") == 0);
@@ -118,9 +118,9 @@ static void co_fn replace_with_outdated_gossip(small_ring *r)
     small_ring_start(r, 0);
     small_ring_start(r, 1);
     m[2].config->replace_address_first_boot = m[2].address;
-    sim_log(r->sim, LOG_INFO, note_gossip_start, &is_gossiping);
+    sim_log(r->sim, LOG_INFO, note_line, &gossip_start);
     check(sim_member_start(&m[2], 0) == ERR_TIMEOUT); /* it goes on starting */
-    for (unsigned i = 0; !is_gossiping; i++) {
+    for (unsigned i = 0; !gossip_start.is_logged; i++) {
         check(i < 100 * OUTAGE_MS);
         env_sleep_us(sim_env(r->sim), 10);
     }
