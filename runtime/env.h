@@ -7,7 +7,8 @@
  * One env per worker thread, N of them to a node.
  *
  * Thread:   an env, its coroutines, streams and listeners belong to the thread that runs it. Only
- *           env_post, the file functions and the clocks may be called from other threads.
+ *           env_post, the file functions and the clocks may be called from other threads, and
+ *           env_signal_change from other workers.
  * Suspend:  functions marked co_fn may suspend the calling coroutine and must be called on one.
  *           Nothing else suspends. No lock may be held across a co_fn.
  * Errors:   0 or a negative err_t; ret_* is written only on success.
