@@ -23,13 +23,18 @@ const backlog_entry *backlog_first(const backlog *b)
     return b->n ? container_of(b->entries.next, backlog_entry, link) : NULL;
 }
 
+bool backlog_is_ready(const backlog *b)
+{
+    return b->n && b->can_start(b, backlog_first(b));
+}
+
 /* Starts the entries in order, until the backlog is empty. It yields between them, because expired
  * entries end without suspending. */
 static void co_fn start_in_order(void *arg)
 {
     backlog *b = arg;
     for (;;) {
-        while (!b->can_start(b, backlog_first(b)))
+        while (!backlog_is_ready(b))
             co_wait(b->env, b->settled, NO_DEADLINE);
         b->start(b, backlog_first(b));
         free(container_of(list_pop(&b->entries), backlog_entry, link));

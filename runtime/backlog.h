@@ -32,5 +32,7 @@ backlog_entry *backlog_entry_new(size_t size, int64_t arrived_us);
 /* Appends the entry, and takes ownership of it. A coroutine starts each entry as soon as can_start
  * allows. */
 void backlog_push(backlog *b, backlog_entry *e);
+/* Whether the oldest entry can start now. */
+bool backlog_is_ready(const backlog *b);
 /* Returns the oldest entry, or NULL if the backlog is empty. */
 const backlog_entry *backlog_first(const backlog *b);

@@ -148,8 +148,8 @@ static inline bool native_parks_writes(const native_connection *c)
 {
     return c->parked.n || native_delays_writes(c);
 }
-/* Whether there is space in the connection's backlog for a body of this length. If not, ask again
- * after `settled` is signaled. */
+/* Whether the connection's backlog accepts a body of this length now. If not, ask again after
+ * native_wait_for_request_end. */
 bool native_can_park(const native_connection *c, size_t length);
 /* Moves the complete message at the start of the input to the connection's backlog (parks it) if it
  * may be a write, and returns whether it did. While a rate limit pauses the connection, it parks

@@ -51,6 +51,8 @@ void co_fn native_wait_for_request_end(native_connection *c)
     const bool is_excused = a->waiting > a->waiting_writes && account_awaits_readers(a);
     const int64_t before_us = client_clock_us(&c->base, e);
     native_note_input(c);
+    if (backlog_is_ready(&c->parked))
+        co_signal(e, &c->settled); /* other connections make room without a signal */
     if (co_wait(e, &c->settled, env_mono_us(e) + ARRIVALS_PERIOD_US) < 0 &&
         (c->parked.n || a->queued_writes || native_input(c).n))
         native_probe_client(c);

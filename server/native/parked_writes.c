@@ -112,12 +112,15 @@ static backlog_entry *entry_new(native_connection *c, const native_header *h, in
     return e;
 }
 
-/* Whether the connection's backlog has space for a body of this length. Long backlogs leave three
- * eighths of the shared memory to the running requests. A rate limit may last indefinitely, so the
- * statements that it delays get much less memory. */
+/* Whether the connection's backlog accepts a body of this length. One that can start its entries
+ * accepts none: on a saturated worker it would never empty, and no request would be handed off.
+ * Long backlogs leave three eighths of the shared memory to the running requests. A rate limit may
+ * last indefinitely, so the statements that it delays get much less memory. */
 bool native_can_park(const native_connection *c, size_t length)
 {
     const memory_account *a = c->parked_memory;
+    if (backlog_is_ready(&c->parked))
+        return false;
     if (c->base.paused &&
         (a->held + length >= OWN_BYTES ||
          a->budget->shared_used + (int64_t)length >= (int64_t)a->budget->shared_max / 4))

@@ -1,10 +1,11 @@
 """native_transport_max_requests_per_second."""
+import concurrent.futures
 import time
 
 import pytest
 
 from admin_client import ask, nodetool
-from handoffs import handoffs, metric, pipeline, warm_up  # noqa: F401: a fixture
+from handoffs import WORKERS, handed_off, handoffs, metric, pipeline, warm_up  # noqa: F401: a fixture
 from memory_load import OVERLOADED, startup
 from monitor_client import metrics
 from waiting import eventually
@@ -120,3 +121,15 @@ def test_all_workers_share_the_rate(make_node, handoffs):  # noqa: F811
             answers = pipeline(c, [query(read, i) for i in range(600)])
             assert len(answers) <= 400 * (1.1 + time.monotonic() - began)  # a slow machine only helps
         assert {opcode for opcode, _ in answers.values()} == {RESULT}
+
+
+def test_handoffs_resume_after_a_pause_although_writes_keep_arriving(make_node):
+    node = start_limited(make_node, 1, f'worker_threads: {WORKERS}\n')
+    batch = 'BEGIN UNLOGGED BATCH ' + f'{WRITE}; ' * 40 + 'APPLY BATCH'
+    with Connection(node) as c, concurrent.futures.ThreadPoolExecutor() as pool:
+        answers = pool.submit(pipeline, c, [query(batch, i) for i in range(4000)])
+        eventually(lambda: metric(node, DELAYED))
+        before = handed_off(node)
+        assert change(node, 'rate_limiting_enabled', 'false') == 200
+        assert {opcode for opcode, _ in answers.result().values()} == {RESULT}
+    assert handed_off(node) > before
