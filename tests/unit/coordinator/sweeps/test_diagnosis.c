@@ -75,6 +75,22 @@ static void co_fn throttled_hints(testbed *t)
     EXPECT(t, hints_get_stats(coordinator_hints(t->hosts->member->node->coordinator)).delivering);
 }
 
+/* Attempts that fail are no progress. */
+static void co_fn failing_hints(testbed *t)
+{
+    host *absent = t->hosts + LAST;
+    data_create(t, 3);
+    host_stop(absent);
+    query_insist(t->hosts, CL_ONE, "INSERT INTO ks.t (k, c) VALUES (100, 0)");
+    sweep_begin(t, &(sweep_targets){.lost_verbs = {VERB_MUTATION}});
+    host_start(absent);
+    json_auto_t *finding = expect_after(absent, "hints_undelivered", HINTS_IDLE_S);
+    EXPECT(t, strstr(json_text_of(finding, "advice"), "why the delivery fails"));
+    sweep_end(t);
+    testbed_sleep(t, MARGIN_S * SECOND);
+    EXPECT(t, !reports_within(absent, "hints_undelivered", MARGIN_S));
+}
+
 /* A ring change waits for the write timeout, and the build of a view waits for a join. */
 static void co_fn stalled_join(testbed *t)
 {
@@ -94,6 +110,7 @@ TEST_MAIN()
 {
     static const scenario scenarios[] = {{"undelivered-hints", undelivered_hints},
                                          {"throttled-hints", throttled_hints},
+                                         {"failing-hints", failing_hints},
                                          {"stalled-join", stalled_join},
                                          {0}};
     return sweep_main(argc, argv, scenarios);
