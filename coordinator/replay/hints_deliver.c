@@ -232,11 +232,13 @@ static void co_fn send_deletions_ahead(const delivery *failed)
     vec_done(&d.own);
 }
 
+/* Logs how a delivery has ended. A target that has left the ring is named by its host ID. */
 static void log_end(const delivery *d, int result, const err_info *err)
 {
     const ring *r = current_ring(d->hints->c, d->hints->home);
     int i = hints_find_endpoint(r, &d->to->host);
-    const char *address = i < 0 ? "a node that has left" : r->endpoints[i].address;
+    char host[UUID_TEXT];
+    const char *address = i < 0 ? uuid_format(d->to->host, host) : r->endpoints[i].address;
     logger *log = d->hints->home->log;
     if (result < 0 && !d->to->failing)
         log_task(log, "hints", LOG_WARN,

@@ -135,9 +135,9 @@ static int refuse(const membership *m, err_info *err)
                        "longer lists it");
     return err_set(
         err, ERR_EXISTS,
-        "A topology change is already in progress: /%s %s. Retry when nodetool status shows no "
+        "A topology change is already in progress: %s%s %s. Retry when nodetool status shows no "
         "joining, leaving or moving node",
-        e ? e->address : "a node that has left", transition_verb(t));
+        e ? "/" : "", e ? e->address : "a node that has left", transition_verb(t));
 }
 
 /* ---- leading ---- */
