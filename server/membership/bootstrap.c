@@ -213,7 +213,7 @@ static bool has_live_member(node *n)
 {
     const ring *r = n->ring;
     for (unsigned i = 0; i < r->n_endpoints; i++)
-        if (i != r->local && r->endpoints[i].alive && r->endpoints[i].status != ENDPOINT_JOINING)
+        if (cluster_is_live_peer(r, i))
             return true;
     return false;
 }

@@ -57,6 +57,12 @@ static inline bool cluster_has_left(const node *n)
     return n->cluster->standing == STANDING_LEFT;
 }
 
+/* Whether endpoint i of the ring is another node that is up and has joined. */
+static inline bool cluster_is_live_peer(const ring *r, unsigned i)
+{
+    return i != r->local && r->endpoints[i].alive && r->endpoints[i].status != ENDPOINT_JOINING;
+}
+
 /* Stores the standing, and then changes it. */
 int co_fn cluster_set_standing(node *n, standing s, err_info *err);
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "server/membership/cluster_internal.h"
 #include "server/native/connection.h"
 
 enum { PULL_AGAIN_US = 2000000 }; /* after a pull that failed */
@@ -109,11 +110,8 @@ bool co_fn schema_sync_fetch(schema_sync *s)
 {
     ring *r = ring_ref(s->node->ring);
     bool is_fetched = false;
-    for (unsigned i = 0; i < r->n_endpoints && !is_fetched; i++) {
-        const endpoint *e = &r->endpoints[i];
-        is_fetched = i != r->local && e->alive && e->status != ENDPOINT_JOINING &&
-                     pull_from(s->node, e->address) == 0;
-    }
+    for (unsigned i = 0; i < r->n_endpoints && !is_fetched; i++)
+        is_fetched = cluster_is_live_peer(r, i) && pull_from(s->node, r->endpoints[i].address) == 0;
     ring_unref(r);
     return is_fetched;
 }
