@@ -302,7 +302,8 @@ static void co_fn keep_shipping(void *arg)
     }
 }
 
-/* A failure is left to the leader, which finds out how far the logs reach. */
+/* Uploads the commit log up to now for a restore, also if the archiver pauses after a failure. A
+ * further failure is left to the leader, which finds out how far the logs reach. */
 int co_fn step_ship_log(backup_task *t, reader *args, buf *answer)
 {
     shipper *s = t->node->backups->shipper;
@@ -311,6 +312,7 @@ int co_fn step_ship_log(backup_task *t, reader *args, buf *answer)
         return 0;
     /* The current millisecond is never complete, and the leader's clock may be ahead. */
     env_sleep_us(t->node->home, 2000 + 4000 * s->history.status.clock_error_ms);
+    archive_retry(t->node->storage);
     ship_all(s, &t->effort->stop, UPLOAD_WAIT_US, &t->err);
     return 0;
 }

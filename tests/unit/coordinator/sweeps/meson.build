@@ -6,6 +6,7 @@ unit_programs += {'sweeps': {
   'suite': ['unit', 'sim'],
   'tests': {
     'diagnosis': ['test_diagnosis.c'],
+    'restores': ['test_restores.c'],
     'sweep-maintenance': ['test_maintenance.c', '5'],
     'sweep-maintenance-long': ['test_maintenance.c'],
     'sweep-refusals': ['test_refusals.c'],

@@ -296,6 +296,12 @@ json_t *co_fn nodetool_get(host *h, const char *path)
     return call(h, "GET", path);
 }
 
+json_t *co_fn nodetool_post(host *h, const char *path)
+{
+    begin_step(h, path);
+    return call(h, "POST", path);
+}
+
 static bool co_fn await_repair(host *h, int number)
 {
     char *path autofree = xprintf("repair?number=%d", number);
@@ -313,8 +319,7 @@ static bool co_fn await_repair(host *h, int number)
 
 bool co_fn nodetool_try(host *h, const char *path)
 {
-    begin_step(h, path);
-    json_auto_t *answer = call(h, "POST", path);
+    json_auto_t *answer = nodetool_post(h, path);
     int repair = (int)json_integer_value(json_object_get(answer, "number"));
     return repair ? await_repair(h, repair) : answer != NULL;
 }
@@ -442,6 +447,7 @@ void testbed_run(const scenario *s, struct sweep *sweep, bool prints_log)
     run r = {{.sim = sim_new(1), .sweep = sweep, .prints_log = prints_log}, s};
     testbed *t = &r.testbed;
     t->env = sim_env(t->sim);
+    sim_share(t->sim, SHARED_DIRECTORY);
     t->cluster = sim_cluster_new(t->sim, &o);
     t->empty_disk = sim_node_copy_disk(t->cluster->members[0].host);
     for (unsigned i = 0; i < MEMBERS; i++) {

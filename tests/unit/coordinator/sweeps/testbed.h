@@ -14,6 +14,7 @@
 #include "tests/sim/cluster.h"
 
 enum { FOUNDERS = 3, MEMBERS = 5, SECOND = 1000000 };
+#define SHARED_DIRECTORY "/mnt/shared" /* all members have it, as a network file system */
 
 typedef struct testbed testbed;
 
@@ -96,8 +97,9 @@ void co_fn query_define(host *h, const char *statement);
 
 /* ---- the management port ----
  * A path follows /api/v1/, and has the parameters as a query string. */
-/* The caller releases the result. NULL after an error. */
+/* Both return the answer, which the caller releases, or NULL after an error. */
 json_t *co_fn nodetool_get(host *h, const char *path);
+json_t *co_fn nodetool_post(host *h, const char *path);
 /* A POST. It also waits for the end of a repair that this starts. */
 bool co_fn nodetool_try(host *h, const char *path);
 void co_fn nodetool_insist(host *h, const char *path);
