@@ -48,8 +48,8 @@ static bool is_full(const hints *h, const uuid *host)
     return false;
 }
 
-/* A node that refuses its hints for lack of space counts as down, or they would fill this one too.
- * Also schedules a flush when a node has come back up, so that it gets all its hints at once. */
+/* Records which nodes are down, and since when. A node that refuses its hints for lack of space
+ * counts as down, or they would fill this one too. */
 void hints_update_down_nodes(hints *h)
 {
     const ring *r = current_ring(h->c, h->home);
@@ -57,11 +57,8 @@ void hints_update_down_nodes(hints *h)
     vec(hints_down_node) down_nodes = {0};
     for (unsigned i = 0; i < r->n_endpoints; i++) {
         const endpoint *e = &r->endpoints[i];
-        int64_t since = down_since(h, &e->host_id, NO_DEADLINE);
         if (!e->alive || is_full(h, &e->host_id))
-            vec_push(&down_nodes, (hints_down_node){e->host_id, since < now ? since : now});
-        else if (since < now)
-            h->flush_at = now;
+            vec_push(&down_nodes, (hints_down_node){e->host_id, down_since(h, &e->host_id, now)});
     }
     pthread_mutex_lock(&h->lock);
     free(h->down_nodes.p);

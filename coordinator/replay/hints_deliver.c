@@ -180,6 +180,8 @@ static int co_fn deliver_block(delivery *d, err_info *err)
             hint_store_delivered(h->store, &d->to->host, &b);
             atomic_fetch_add(&h->delivered, d->n - before);
             d->to->progress.done_bytes += b.end - b.begin;
+        } else {
+            d->n = before; /* the log counts only what has arrived */
         }
         r = r == 0 ? 1 : r;
     }
@@ -355,9 +357,12 @@ static void co_fn hints_loop(void *arg)
     }
 }
 
+/* Schedules a flush, so that a node that is back gets all its hints at once. Any new ring does,
+ * because a node that restarts quickly may never count as down here. */
 static void ring_changed(void *arg)
 {
     hints *h = arg;
+    h->flush_at = env_mono_us(h->home);
     hints_update_down_nodes(h);
     co_signal(h->home, &h->wake);
 }

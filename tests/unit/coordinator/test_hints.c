@@ -151,11 +151,8 @@ static ring *with_unreachable(const ring *alone, transition change, arena *a)
     return r;
 }
 
-/* Delivering its hints must not store them again, which would go on without a pause. */
-static void co_fn pending(test_node *n, void *arg)
+static messaging *co_fn start_messaging(test_node *n)
 {
-    arena a;
-    hints *h = coordinator_hints(n->c);
     messaging *m = messaging_new(n->e, &(messaging_options){.cluster_name = "test",
                                                             .partitioner = PARTITIONER_MURMUR3,
                                                             .listen_address = "127.0.0.1",
@@ -163,6 +160,15 @@ static void co_fn pending(test_node *n, void *arg)
                                                             .storage_port = 7000});
     coordinator_serve(n->c, m);
     must(messaging_start(m, &(err_info){0}) == 0);
+    return m;
+}
+
+/* Delivering its hints must not store them again, which would go on without a pause. */
+static void co_fn pending(test_node *n, void *arg)
+{
+    arena a;
+    hints *h = coordinator_hints(n->c);
+    messaging *m = start_messaging(n);
     arena_init(&a, 4096);
     begin(n, &a);
     for (int k = 0; k < ROWS; k++)
@@ -185,6 +191,52 @@ static void hints_of_an_unreachable_node_in_a_ring_change(void **state)
     node_run(1, pending, &(transition){2, 1, STEP_SWITCHED, TRANSITION_LEAVE});
 }
 
+/* The other node is up in this generation, but cannot be reached. */
+static ring *with_generation(const ring *alone, int32_t generation, arena *a)
+{
+    ring *down = with_another(alone, a);
+    endpoint both[2] = {down->endpoints[0], down->endpoints[1]};
+    both[1].alive = true;
+    both[1].generation = generation;
+    ring *r = ring_new(PARTITIONER_MURMUR3, both, 2, 0, NULL);
+    ring_unref(down);
+    return r;
+}
+
+/* Only flushed hints are delivered, so the restart must not wait for the next periodic flush. */
+static void co_fn restarting(test_node *n, void *arg)
+{
+    arena a;
+    cql_result result;
+    hints *h = coordinator_hints(n->c);
+    messaging *m = start_messaging(n);
+    (void)arg;
+    arena_init(&a, 4096);
+    node_ok(n, &a,
+            "CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', "
+            "'replication_factor': 2}",
+            &result);
+    node_ok(n, &a, "CREATE TABLE ks.t (k int PRIMARY KEY, v int)", &result);
+    coordinator_start(n->c);
+    publish(n, with_generation(n->ring, 1, &a));
+    must(write_row(n, &a, 1, CL_ONE) == 0);
+    env_sleep_us(n->e, 3000000);
+    must(hints_get_stats(h).kept == 1 && hints_get_stats(h).stored_bytes == 0);
+    publish(n, with_generation(n->ring, 2, &a));
+    env_sleep_us(n->e, 500000);
+    must(hints_get_stats(h).stored_bytes > 0);
+    messaging_stop(m);
+    coordinator_stop(n->c);
+    messaging_free(m);
+    arena_done(&a);
+}
+
+static void hints_of_a_node_that_restarts_without_counting_as_down(void **state)
+{
+    (void)state;
+    node_run(1, restarting, NULL);
+}
+
 static void hints_of_a_node_that_was_down_too_long(void **state)
 {
     (void)state;
@@ -204,6 +256,7 @@ TEST_MAIN()
         cmocka_unit_test(hints_of_a_node_that_leaves),
         cmocka_unit_test(hints_expire_after_gc_grace_seconds),
         cmocka_unit_test(hints_of_an_unreachable_node_in_a_ring_change),
+        cmocka_unit_test(hints_of_a_node_that_restarts_without_counting_as_down),
         cmocka_unit_test(hints_of_a_node_that_was_down_too_long)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
