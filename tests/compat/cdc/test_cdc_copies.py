@@ -330,6 +330,16 @@ def send_all(session, texts):  # noqa: F811
     return [session.execute_async(SimpleStatement(text, consistency_level=CL.QUORUM), timeout=PATIENCE_S) for text in texts]
 
 
+def await_end(write):
+    """A write may time out, or be refused because it has waited for native_transport_timeout."""
+    try:
+        write.result()
+    except (ReadTimeout, WriteTimeout):
+        pass
+    except NoHostAvailable as error:
+        assert 'Query timed out before it could start' in str(error)
+
+
 @pytest.mark.rings
 def test_a_paused_coordinator(ring, tmp_path):
     tables = {'paused': ON, 'paused_images': IMAGES, 'paused_transactional': f"{IMAGES} AND transactional_mode = 'full'"}
@@ -347,8 +357,7 @@ def test_a_paused_coordinator(ring, tmp_path):
             time.sleep(max(0, until - time.monotonic()))
             ring.nodes[0].signal(signal.SIGCONT)
             for write in writes:
-                with contextlib.suppress(WriteTimeout):
-                    write.result()
+                await_end(write)
     follow_through(ring, tmp_path, tables, fault)
 
 
@@ -360,8 +369,7 @@ def test_conditional_writes_that_are_retried_after_a_crash(ring, tmp_path):
     def fault():
         with ring.cluster(ring.nodes[0]) as cluster:
             writes = send_all(cluster.connect(), inserts)
-            with contextlib.suppress(ReadTimeout, WriteTimeout):  # it only chooses the moment of the crash
-                writes[len(inserts) // 2].result()
+            await_end(writes[len(inserts) // 2])  # it only chooses the moment of the crash
             ring.nodes[0].kill()
         time.sleep(5)
         for text in inserts:
