@@ -4,6 +4,7 @@ Fetched things live under build/clients (or $ILION_CLIENT_CACHE). A client that 
 makes its tests skip with the reason, never pass. A client program takes HOST PORT STAGE and
 prints one JSON document, which tests judge.
 """
+import contextlib
 import fcntl
 import functools
 import json
@@ -34,6 +35,15 @@ def rss_kib(pid):
     return found['VmRSS'], found['VmHWM']
 
 
+@contextlib.contextmanager
+def _locked(home):
+    """Tests run in several processes, and none may use a directory of the cache while another fills it."""
+    home.parent.mkdir(parents=True, exist_ok=True)
+    with open(f'{home}.lock', 'w') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
 def _fetch(command, what, **options):
     """None, or why it could not be had."""
     try:
@@ -53,12 +63,13 @@ def _fetch(command, what, **options):
 def _npm_install(package, *others):
     name = package.rpartition('@')[0]
     home = CACHE / 'npm' / name
-    if (home / 'node_modules' / name / 'package.json').is_file():
-        return home, None
-    home.mkdir(parents=True, exist_ok=True)
-    return home, _fetch(['npm', 'install', '--prefix', str(home), '--no-audit', '--no-fund',
-                         '--no-package-lock', '--ignore-scripts', '--fetch-retries=0',
-                         '--fetch-timeout=30000', package, *others], package)
+    with _locked(home):
+        if (home / 'node_modules' / name / 'package.json').is_file():
+            return home, None
+        home.mkdir(parents=True, exist_ok=True)
+        return home, _fetch(['npm', 'install', '--prefix', str(home), '--no-audit', '--no-fund',
+                             '--no-package-lock', '--ignore-scripts', '--fetch-retries=0',
+                             '--fetch-timeout=30000', package, *others], package)
 
 
 def npm(package, *others):
@@ -83,11 +94,12 @@ def _python2():
 @functools.lru_cache(maxsize=None)
 def _pip2_install(python, package):
     home = CACHE / 'python2' / package.partition('=')[0]
-    if (home / 'done').is_file():
-        return home, None
-    reason = _fetch([python, '-m', 'pip', 'install', '--target', str(home), package], package)
-    if not reason:
-        (home / 'done').touch()
+    with _locked(home):
+        if (home / 'done').is_file():
+            return home, None
+        reason = _fetch([python, '-m', 'pip', 'install', '--target', str(home), package], package)
+        if not reason:
+            (home / 'done').touch()
     return home, reason
 
 
@@ -129,25 +141,27 @@ def _go_build(name, driver, *others):
     home = CACHE / 'go' / f"{name}-{driver.replace('/', '_')}"  # several are built at once, each from a main.go
     source = PROGRAMS / f'{name}.go'
     binary = home / name
-    if binary.is_file() and binary.stat().st_mtime > source.stat().st_mtime:
-        return binary, None
-    home.mkdir(parents=True, exist_ok=True)
-    go, package, module = 'go', driver.partition('@')[0], driver
-    if driver == 'debian':
-        package = 'github.com/gocql/gocql'
-        env = dict(os.environ, GO111MODULE='off', GOPATH=str(DEBIAN_GO), GOFLAGS='')
-    else:
-        (home / 'go.mod').write_text('module customers\n\ngo 1.19\n')
-        env = dict(os.environ, GOFLAGS='-mod=mod -buildvcs=false', GOTOOLCHAIN='local')
-    if driver == SCYLLA_GOCQL:
-        go = _recent_go()
-        package = module = 'github.com/gocql/gocql'
-        (home / 'go.mod').write_text(f"module customers\n\ngo 1.25.0\n\nreplace {package} => {driver.replace('@', ' ')}\n")
-    (home / 'main.go').write_text(_go_source(source.read_text(), package))
-    reason = driver != 'debian' and _fetch([go, 'get', *(others or [module])], ' or '.join((driver, *others)), cwd=home, env=env)
-    if not reason:
-        subprocess.run([go, 'build', '-o', str(binary), 'main.go'], check=True, cwd=home,
-                       env=env)
+    with _locked(home):
+        if binary.is_file() and binary.stat().st_mtime > source.stat().st_mtime:
+            return binary, None
+        home.mkdir(parents=True, exist_ok=True)
+        go, package, module = 'go', driver.partition('@')[0], driver
+        if driver == 'debian':
+            package = 'github.com/gocql/gocql'
+            env = dict(os.environ, GO111MODULE='off', GOPATH=str(DEBIAN_GO), GOFLAGS='')
+        else:
+            (home / 'go.mod').write_text('module customers\n\ngo 1.19\n')
+            env = dict(os.environ, GOFLAGS='-mod=mod -buildvcs=false', GOTOOLCHAIN='local')
+        if driver == SCYLLA_GOCQL:
+            go = _recent_go()
+            package = module = 'github.com/gocql/gocql'
+            (home / 'go.mod').write_text(f"module customers\n\ngo 1.25.0\n\nreplace {package} => {driver.replace('@', ' ')}\n")
+        (home / 'main.go').write_text(_go_source(source.read_text(), package))
+        reason = driver != 'debian' and _fetch([go, 'get', *(others or [module])], ' or '.join((driver, *others)),
+                                               cwd=home, env=env)
+        if not reason:
+            subprocess.run([go, 'build', '-o', str(binary), 'main.go'], check=True, cwd=home,
+                           env=env)
     return binary, reason
 
 
@@ -168,9 +182,7 @@ def rust_program(name):
     if not shutil.which('cargo'):
         pytest.skip('cargo is not installed')
     home = CACHE / 'rust' / 'clients'
-    home.mkdir(parents=True, exist_ok=True)
-    with open(f'{home}.lock', 'w') as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with _locked(home):
         shutil.copytree(PROGRAMS / 'rust', home, dirs_exist_ok=True)
         if reason := _fetch(['cargo', 'fetch'], f'The crates of {name}', cwd=home):
             pytest.skip(reason)
@@ -197,23 +209,24 @@ def _java_build(name, artifact, *others, bare=()):
     home = CACHE / 'java' / (*bare, artifact)[0].split(':')[1]
     source = PROGRAMS / f'{name}.java'
     jars = home / 'jars'
-    home.mkdir(parents=True, exist_ok=True)
-    reason = None
-    if not jars.is_dir():
-        (home / 'pom.xml').write_text(POM.format(''.join(DEPENDENCY.format(*a.split(':')) for a in (artifact, *others))))
-        reason = _fetch(['mvn', '-q', '-B', 'dependency:copy-dependencies',
-                         f'-DoutputDirectory={jars}'], artifact, cwd=home)
-        for one in bare:
-            reason = reason or _fetch(['mvn', '-q', '-B', 'dependency:copy', f'-Dartifact={one}',
-                                       f'-DoutputDirectory={jars}'], one, cwd=home)
-        if reason:
-            shutil.rmtree(jars, ignore_errors=True)
-    for other in jars.glob('slf4j-log4j*.jar'):  # one logger is enough
-        other.unlink()
-    compiled = home / f'{name}.class'
-    if not reason and not (compiled.is_file() and
-                           compiled.stat().st_mtime > source.stat().st_mtime):
-        subprocess.run(['javac', '-nowarn', '-cp', f'{jars}/*', '-d', str(home), str(source)], check=True)
+    with _locked(home):
+        home.mkdir(parents=True, exist_ok=True)
+        reason = None
+        if not jars.is_dir():
+            (home / 'pom.xml').write_text(POM.format(''.join(DEPENDENCY.format(*a.split(':')) for a in (artifact, *others))))
+            reason = _fetch(['mvn', '-q', '-B', 'dependency:copy-dependencies',
+                             f'-DoutputDirectory={jars}'], artifact, cwd=home)
+            for one in bare:
+                reason = reason or _fetch(['mvn', '-q', '-B', 'dependency:copy', f'-Dartifact={one}',
+                                           f'-DoutputDirectory={jars}'], one, cwd=home)
+            if reason:
+                shutil.rmtree(jars, ignore_errors=True)
+        for other in jars.glob('slf4j-log4j*.jar'):  # one logger is enough
+            other.unlink()
+        compiled = home / f'{name}.class'
+        if not reason and not (compiled.is_file() and
+                               compiled.stat().st_mtime > source.stat().st_mtime):
+            subprocess.run(['javac', '-nowarn', '-cp', f'{jars}/*', '-d', str(home), str(source)], check=True)
     return home, reason
 
 
@@ -238,11 +251,12 @@ def scylla_cdc_java(name):
 @functools.lru_cache(maxsize=None)
 def _deb_unpack(package):
     home = CACHE / 'debian' / package
-    if (home / 'done').is_file():
-        return home, None
-    home.mkdir(parents=True, exist_ok=True)
-    reason = _fetch(['sh', '-c', 'apt-get download "$0" && dpkg -x ./*.deb . && rm ./*.deb && touch done', package],
-                    package, cwd=home)
+    with _locked(home):
+        if (home / 'done').is_file():
+            return home, None
+        home.mkdir(parents=True, exist_ok=True)
+        reason = _fetch(['sh', '-c', 'apt-get download "$0" && dpkg -x ./*.deb . && rm ./*.deb && touch done', package],
+                        package, cwd=home)
     return home, reason
 
 
@@ -269,9 +283,7 @@ def _conda_install(name, package):
     home = CACHE / 'conda' / package
     if not shutil.which('micromamba'):
         pytest.skip(f'neither {name} nor micromamba is installed')
-    home.parent.mkdir(parents=True, exist_ok=True)
-    with open(f'{home}.lock', 'w') as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with _locked(home):
         command = ['micromamba', 'create', '-y', '-q', '-p', str(home), '-c', 'conda-forge', package]
         if not (home / 'bin' / name).is_file() and (reason := _fetch(command, package)):
             pytest.skip(reason)
