@@ -334,7 +334,7 @@ def await_end(write):
     """A write may time out, or be refused because it has waited for native_transport_timeout."""
     try:
         write.result()
-    except (ReadTimeout, WriteTimeout):
+    except WriteTimeout:
         pass
     except NoHostAvailable as error:
         assert 'Query timed out before it could start' in str(error)
@@ -369,7 +369,8 @@ def test_conditional_writes_that_are_retried_after_a_crash(ring, tmp_path):
     def fault():
         with ring.cluster(ring.nodes[0]) as cluster:
             writes = send_all(cluster.connect(), inserts)
-            await_end(writes[len(inserts) // 2])  # it only chooses the moment of the crash
+            with contextlib.suppress(ReadTimeout):  # it only chooses the moment of the crash
+                await_end(writes[len(inserts) // 2])
             ring.nodes[0].kill()
         time.sleep(5)
         for text in inserts:
