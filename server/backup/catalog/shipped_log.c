@@ -141,8 +141,24 @@ static bool is_related(const cluster_log *l, const host_log *h)
     return related;
 }
 
-/* Each node notes a change of the ring when it learns of it, so the earliest note is the closest.
- * If none has noted the departure, as in release 0.4.0, the node has left where its log ends. */
+/* Returns the latest time at which a node may have left, if no status has noted its departure. The
+ * end of its log says nothing, because its uploads may have stopped earlier. But it was gone when a
+ * node joined that has never seen it. Release 0.4.0 noted no times, so there the log's end counts.
+ */
+static int64_t latest_departure_ms(const cluster_log *l, const host_log *h)
+{
+    int64_t ms = TIME_MAX_MS;
+    for (const host_log *other = l->hosts; other < l->hosts + l->n; other++) {
+        const log_status *s = &other->status;
+        const log_member *itself = log_status_member(s, &other->host);
+        if (itself && s->until_ms > h->status.until_ms && !log_status_member(s, &h->host))
+            ms = MIN(ms, itself->joined_ms);
+    }
+    return MAX(ms, h->status.until_ms);
+}
+
+/* Finds when a node was in the ring. Each node notes a change of the ring when it learns of it, so
+ * the earliest note is the closest. */
 static void find_membership(const cluster_log *l, const backup_manifest *m, host_log *h)
 {
     const log_status *newest = &h->status;
@@ -160,7 +176,7 @@ static void find_membership(const cluster_log *l, const backup_manifest *m, host
     else if (left_ms < TIME_MAX_MS || !h->status.next)
         h->left_ms = MAX(left_ms, h->status.has_left ? h->status.until_ms : 0);
     else
-        h->left_ms = h->status.until_ms;
+        h->left_ms = h->status.has_left ? h->status.until_ms : latest_departure_ms(l, h);
 }
 
 cluster_log cluster_log_of(const cluster_log *all, const backup_manifest *m, arena *a)

@@ -1,4 +1,4 @@
-/* Which ranges a damaged backup covers, and the URL of a bucket. */
+/* Which ranges a damaged backup covers, how far the logs continue one, and the URL of a bucket. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "base/must.h"
+#include "server/backup/catalog/log_coverage.h"
 #include "server/backup/destination/s3_address.h"
 #include "server/backup/jobs/coverage.h"
 #include "tests/unit/test_main.h"
@@ -111,6 +112,38 @@ static void a_lost_file_is_named_by_its_tokens(void **state)
     }
 }
 
+/* The uploads of both nodes of a backup stop, at 10 s and at 20 s. The second node is then lost,
+ * which only the first has seen. A third node joins later, and uploads its log up to 100 s. */
+static int64_t end_with_unseen_departure(int64_t third_joined_ms, bool second_has_left)
+{
+    const uuid first = {{1}}, second = {{2}}, third = {{3}};
+    backup_host hosts[] = {{.id = first}, {.id = second}};
+    const backup_manifest m = {.id.started_ms = 1000, .n_hosts = 2, .hosts = hosts};
+    log_member before[] = {{first}, {second}};
+    log_member after[] = {{first, third_joined_ms}, {third, third_joined_ms}};
+    host_log all[] = {
+        {first, {.until_ms = 10000, .next = 1, .n_members = 2, .members = before}},
+        {second,
+         {.until_ms = 20000,
+          .next = 1,
+          .n_members = 2,
+          .members = before,
+          .has_left = second_has_left}},
+        {third, {.until_ms = 100000, .next = 1, .n_members = 2, .members = after}},
+    };
+    const cluster_log logs = cluster_log_of(&(cluster_log){3, all}, &m, &room);
+    const log_holes holes = log_holes_find(&logs, &m, 0, &room);
+    return log_holes_end(&holes, 1);
+}
+
+static void a_log_that_ends_is_no_departure(void **state)
+{
+    (void)state;
+    assert_int_equal(end_with_unseen_departure(60000, false), 20000);
+    assert_int_equal(end_with_unseen_departure(15000, true), 100000);
+    assert_int_equal(end_with_unseen_departure(0, false), 100000); /* as release 0.4.0 wrote it */
+}
+
 static void a_bucket_has_the_host_of_its_partition(void **state)
 {
     static const char *const cases[][2] = {
@@ -143,6 +176,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_range_needs_a_complete_replica_in_every_quorum),
         cmocka_unit_test(a_lost_file_is_named_by_its_tokens),
+        cmocka_unit_test(a_log_that_ends_is_no_departure),
         cmocka_unit_test(a_bucket_has_the_host_of_its_partition),
     };
     arena_init_shared(&room, 4096);
