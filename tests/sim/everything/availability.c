@@ -1,4 +1,6 @@
 /* availability.c: judges the refusals of nodes while the clients run. */
+#include <sys/param.h>
+
 #include "coordinator/holdings/holdings.h"
 #include "runtime/sim/surprises.h"
 #include "storage/flush/space.h"
@@ -58,9 +60,12 @@ static bool is_troubled(world *w)
     return found;
 }
 
+/* Whether there is trouble now, or was shortly before this time. A fault can be too brief for
+ * availability_watch to see it, as a reset of connections is. */
 static bool follows_fault(world *w, int64_t us)
 {
-    return is_troubled(w) || (w->troubled_us && w->troubled_us + CALM_US >= us);
+    const int64_t last_us = MAX(w->troubled_us, w->faults.ended_us);
+    return is_troubled(w) || (last_us && last_us + CALM_US >= us);
 }
 
 /* A replica may lack rows if its disk is damaged, or if ranges have moved during a fault: it may

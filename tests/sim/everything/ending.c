@@ -238,9 +238,12 @@ static void co_fn abandon_restore(world *w)
 static void co_fn check_verdict(world *w, bool healthy)
 {
     char summary[200];
-    if (!verdict_becomes(w, healthy, summary))
-        world_fail(w, "wrong-verdict", "the verdict is \"%s\" while %s", summary,
-                   healthy ? "all is well" : "a node is down");
+    if (verdict_becomes(w, healthy, summary))
+        return;
+    if (diagnosis_has(w, "batches_unreplayed"))
+        world_note(w, "unreplayed-batch");
+    world_fail(w, "wrong-verdict", "the verdict is \"%s\" while %s", summary,
+               healthy ? "all is well" : "a node is down");
 }
 
 static void co_fn stop_all(ending *e)
