@@ -357,9 +357,9 @@ static void co_fn hints_loop(void *arg)
     }
 }
 
-/* Schedules a flush, so that a node that is back gets all its hints at once. Any new ring does,
- * because a node that restarts quickly may never count as down here. */
-static void ring_changed(void *arg)
+/* Runs after each new ring or schema. It always schedules a flush, so that a node that is back gets
+ * all its hints at once, even if it has restarted too quickly to count as down here. */
+static void on_new_version(void *arg)
 {
     hints *h = arg;
     h->flush_at = env_mono_us(h->home);
@@ -370,7 +370,7 @@ static void ring_changed(void *arg)
 void hints_start(hints *h)
 {
     background_init(&h->tasks, h->home);
-    h->watch = (version_watch){.fn = ring_changed, .arg = h, .env = h->home};
+    h->watch = (version_watch){.fn = on_new_version, .arg = h, .env = h->home};
     coordinator_watch(h->c, &h->watch);
     hints_update_down_nodes(h);
     background_spawn(&h->tasks, hints_loop, h);
