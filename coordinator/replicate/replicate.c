@@ -301,16 +301,18 @@ static int plan_again(outgoing *x)
 }
 
 /* Sends a write again if the ring has changed while it ran. Nodes that gain ranges wait only one
- * write timeout for the writes that were planned without them, and not at all for a paused node. */
+ * write timeout for the writes that were planned without them, and not at all for a paused node.
+ * The former replicas have the write, so no error may tell the client that it was not applied. */
 static int co_fn send_to_new_ring(outgoing *x)
 {
     int r = 0;
     while (r == 0 && ring_changed_since(x->c, x->rq->env, x->ring->change.epoch)) {
         REACHED("a write is sent again because the ring has changed");
         x->whole = BYTES_NULL;
-        r = plan_again(x) < 0 ? write_overdue(x) : send_and_wait(x, false);
+        if ((r = plan_again(x)) == 0)
+            r = send_and_wait(x, false);
     }
-    return r;
+    return r == 0 || r == ERR_WRITE_TIMEOUT || r == ERR_WRITE_FAILURE ? r : write_overdue(x);
 }
 
 static int co_fn write_logged(outgoing *x)
