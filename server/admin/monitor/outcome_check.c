@@ -237,7 +237,7 @@ static void co_fn list_snapshots(admin_request *q, buf *out)
 {
     snapshot_info *all;
     size_t n;
-    map by_keyspace = {.arena = &q->arena};
+    map by_keyspace = {0}; /* on the heap, where its order is the same in each run */
     snapshot_list(q->node->storage, &q->arena, &all, &n);
     for (size_t i = 0; i < n; i++) {
         const snapshot_info *x = &all[i];
@@ -255,6 +255,7 @@ static void co_fn list_snapshots(admin_request *q, buf *out)
     const map_slot *slot;
     for (size_t at = 0; out->n < RANGES_SENT_BYTES && (slot = map_next(&by_keyspace, &at));)
         symptom_encode(slot->value, out);
+    map_done(&by_keyspace);
 }
 
 /* Appends the symptoms of cleanup snapshots from a cached listing. A listing reads directories, so
