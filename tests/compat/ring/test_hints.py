@@ -78,6 +78,7 @@ def test_either_side_dies_in_the_middle(ring):
 
 
 def test_commands(ring):
+    """A write can get its hint until all live replicas have answered, so those that must get none are at TWO."""
     first, _, third = ring.nodes
 
     def tell(*args):
@@ -90,15 +91,15 @@ def test_commands(ring):
         assert tell('statushandoff') == 'Hinted handoff is running\n'
         tell('disablehandoff')
         assert tell('statushandoff') == 'Hinted handoff is not running\n'
-        write(session, [1], CL.ONE, 'told.t')
+        write(session, [1], CL.TWO, 'told.t')
         tell('enablehandoff')
         tell('disablehintsfordc', 'datacenter1')
         assert tell('statushandoff') == 'Hinted handoff is running\nData center datacenter1 is disabled\n'
-        write(session, [2], CL.ONE, 'told.t')
+        write(session, [2], CL.TWO, 'told.t')
         tell('enablehintsfordc', 'datacenter1')
         tell('setmaxhintwindow', '0')
         assert tell('getmaxhintwindow') == 'Current max hint window: 0 ms\n'
-        write(session, [3], CL.ONE, 'told.t')
+        write(session, [3], CL.TWO, 'told.t')
         assert tell('listpendinghints') == 'This node does not have any pending hints\n'
         tell('setmaxhintwindow', '10800000')
         write(session, [4], CL.ONE, 'told.t')
