@@ -133,6 +133,8 @@ static int64_t end_with_unseen_departure(int64_t third_joined_ms, bool second_ha
     };
     const cluster_log logs = cluster_log_of(&(cluster_log){3, all}, &m, &room);
     const log_holes holes = log_holes_find(&logs, &m, 0, &room);
+    if (second_has_left)
+        assert_int_equal(cluster_log_find(&logs, &second)->left_ms, 20000);
     return log_holes_end(&holes, 1);
 }
 
@@ -140,7 +142,7 @@ static void a_log_that_ends_is_no_departure(void **state)
 {
     (void)state;
     assert_int_equal(end_with_unseen_departure(60000, false), 20000);
-    assert_int_equal(end_with_unseen_departure(15000, true), 100000);
+    assert_int_equal(end_with_unseen_departure(60000, true), 100000);
     assert_int_equal(end_with_unseen_departure(0, false), 100000); /* as release 0.4.0 wrote it */
 }
 
