@@ -484,14 +484,18 @@ rpc_port: 9160
 
 # ---- Security ------------------------------------------------------------------------------
 
-# AllowAllAuthenticator asks for no password. With PasswordAuthenticator, clients log in as
-# roles (docs/operate/authentication.md). A new cluster has one superuser, cassandra, with the
-# password cassandra. For logins with client certificates, the value is a map of class_name and
-# parameters. The validator takes the identity from a spiffe:// URI, or from the common name.
-authenticator: AllowAllAuthenticator
+# Without this key, the node serves only its own machine. With PasswordAuthenticator, clients log
+# in as roles (docs/operate/security.md). AllowAllAuthenticator lets in everyone who can reach the
+# node. For logins with client certificates, the value is a map of class_name and parameters. The
+# validator takes the identity from a spiffe:// URI, or from the common name.
+# authenticator:
 #   {class_name: MutualTlsAuthenticator, parameters: {validator_class_name: SpiffeCertificateValidator}}
-# Another password for that superuser. It applies only when the role is created.
+# The password of a new cluster's superuser, cassandra. Without it, the password is cassandra, and
+# works only on the node's machine. It applies only when the role is created.
 # initial_superuser_password:
+# What nodes prove to each other on storage_port. With passwords, a new node derives it from
+# initial_superuser_password, and stores it. nodetool getclustersecret prints it.
+# cluster_secret:
 
 # An LDAP directory checks the passwords of the names that ADD IDENTITY 'ldap:NAME' has bound to a
 # role (docs/operate/external-logins.md). Set use_ssl (port 636) or use_tls (port 389). The

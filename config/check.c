@@ -198,6 +198,9 @@ static int check_logins(config *c, err_info *e)
     at = config_origin(c, &c->initial_superuser_password);
     if (c->initial_superuser_password && !*c->initial_superuser_password)
         return config_fail(e, &at, "must not be empty");
+    at = config_origin(c, &c->cluster_secret);
+    if (c->cluster_secret && !*c->cluster_secret)
+        return config_fail(e, &at, "must not be empty");
     at = config_origin(c, &c->auth_bcrypt_cost);
     if (c->auth_bcrypt_cost > c->auth_max_bcrypt_cost)
         return config_fail(e, &at, "must not be above auth_max_bcrypt_cost");

@@ -203,12 +203,21 @@ static void derive_hints(config *c)
         c->hinted_handoff_datacenters = *l;
 }
 
+bool config_refuses_network(const config *c)
+{
+    return c->is_private &&
+           !(address_is_loopback(c->listen_address) && address_is_loopback(c->rpc_address) &&
+             (!c->admin_address || address_is_loopback(c->admin_address)));
+}
+
 int config_finish(config *c, const config_source *s, err_info *e)
 {
     const config_host *h = s->host ? s->host : &config_host_system;
     derive_directories(c);
     derive_hints(c);
     derive_stores(c);
+    c->is_private = !config_is_set(c, &c->authenticator);
+    c->admits_any_peer = config_is_set(c, &c->internode_authenticator);
     config_note_later(c);
     config_warn_no_effect(c, c->file ? c->file : "defaults", &c->state->idle);
     int r = config_check(c, e);
@@ -216,6 +225,8 @@ int config_finish(config *c, const config_source *s, err_info *e)
         config_derive_from_machine(c, h);
     if (r == 0)
         r = config_resolve_addresses(c, h, e);
+    if (r == 0 && config_refuses_network(c))
+        config_warn(c, "This node " CONFIG_PRIVATE_TEXT);
     return r;
 }
 

@@ -21,6 +21,12 @@
 
 #define CONFIG_AUTO (-1)
 
+/* What is said of a node with is_private, after its name. */
+#define CONFIG_PRIVATE_TEXT                                                                        \
+    "serves only its own machine, because its cassandra.yaml names no authenticator. Set "         \
+    "authenticator: PasswordAuthenticator there to require passwords, or authenticator: "          \
+    "AllowAllAuthenticator to let in everyone who can reach it"
+
 typedef struct config_list {
     const char **p;
     size_t n;
@@ -87,6 +93,8 @@ typedef struct config {
     int64_t io_threads;           /* for disk reads and syncs; at most concurrent_reads */
     /* compaction_throughput is not set, so the limit is elastic (storage/compaction/control.h). */
     bool compaction_limit_is_default;
+    bool is_private;      /* `authenticator` is not set, so the node serves only its own machine */
+    bool admits_any_peer; /* `internode_authenticator` is set, and so allows all */
     const struct backup_settings *backup; /* backup.h; NULL: there is no backup_destination */
     config_list warnings;                 /* lines for the log, in order */
 
@@ -160,6 +168,9 @@ int config_finish(config *c, const config_source *s, err_info *e);
 
 /* A -D property by name, the last one given, or NULL. */
 const char *config_property_get(const config_source *s, const char *name);
+
+/* Whether the node has an address that other machines can reach, but refuses them (is_private). */
+bool config_refuses_network(const config *c);
 
 /* Whether an IP address, as the configuration holds it, is a loopback address. */
 bool address_is_loopback(const char *ip);

@@ -134,30 +134,96 @@ static bool wants_compression(const messaging *m, const internode_hello *h)
            (h->compression == COMPRESS_REMOTE_LINKS && h->dc_checksum != m->dc_checksum);
 }
 
-/* Sends the answer to a hello. ERR_REFUSED: it is a refusal. */
-static int answer_hello(incoming *c, const internode_hello *h)
+static void send_answer(incoming *c, const internode_answer *a)
+{
+    internode_put_answer(stream_output(c->channel.stream), a);
+    stream_kick(c->channel.stream);
+}
+
+static int co_fn read_proofs(incoming *c, int64_t deadline, internode_proofs *ret)
+{
+    for (;;) {
+        size_t size;
+        err_info e = {0};
+        int r = internode_read_proofs(stream_input(c->channel.stream), ret, &size, &e);
+        if (r == 0)
+            stream_consume(c->channel.stream, size);
+        else if (r != ERR_EOF)
+            warn_once(c, r, e.text);
+        if (r != ERR_EOF || (r = stream_wait(c->channel.stream, size, deadline)) < 0)
+            return r;
+    }
+}
+
+/* Challenges the peer. If it proves a secret, this adds this node's proof to the welcome. */
+static int co_fn challenge(incoming *c, const trust *t, transcript *x, int64_t deadline,
+                           internode_answer *welcome)
+{
+    internode_answer a = {VERDICT_CHALLENGE, welcome->version, welcome->address,
+                          .nonce = bytes_of(x->accepting.nonce, INTERNODE_NONCE)};
+    internode_proofs proofs;
+    env_secret(c->lane->env, x->accepting.nonce, INTERNODE_NONCE);
+    strcpy(x->accepting.address, c->lane->m->broadcast_address);
+    send_answer(c, &a);
+    const int r = read_proofs(c, deadline, &proofs);
+    const int found = r < 0 ? -1 : trust_verify(t, &proofs, x, SIDE_CONNECTING);
+    if (found >= 0) {
+        c->secret = t->secrets[found];
+        welcome->proofs =
+            (internode_proofs){{trust_prove(t, (unsigned)found, x, SIDE_ACCEPTING)}, 1};
+    }
+    return r;
+}
+
+/* Turns the welcome into a refusal unless this node trusts the peer. */
+static int co_fn judge_trust(incoming *c, transcript *x, bool can_prove, int64_t deadline,
+                             internode_answer *a, err_info *why)
+{
+    messaging *m = c->lane->m;
+    const trust t = messaging_trust(m);
+    const int r = can_prove && t.n_secrets ? challenge(c, &t, x, deadline, a) : 0;
+    if (r < 0 || t.mode == TRUST_ALL)
+        return r;
+    a->is_open_for_now = t.mode == TRUST_ALL_FOR_NOW;
+    c->needs_no_secret = trust_needs_no_secret(&t, c->channel.stream, m->tls.certifies);
+    if (!a->is_open_for_now && !a->proofs.n && !c->needs_no_secret) {
+        trust_refuse(&t, m->broadcast_address, x->connecting.address, why);
+        a->verdict = VERDICT_UNTRUSTED;
+    }
+    return 0;
+}
+
+/* Consumes a hello of `size` bytes, and answers it. ERR_REFUSED: the answer is a refusal. */
+static int co_fn answer_hello(incoming *c, const internode_hello *h, size_t size, int64_t deadline)
 {
     const messaging *m = c->lane->m;
     err_info why = {0};
-    internode_verdict verdict = judge_encryption(c, h, &why);
-    if (verdict == VERDICT_WELCOME)
-        verdict = judge(c->lane, h, &why);
-    internode_answer a = {.verdict = verdict,
+    transcript x = {0};
+    internode_answer a = {.verdict = judge_encryption(c, h, &why),
                           .version = internode_agree(h->version_min, h->version_max),
                           .address = bytes_str(m->broadcast_address),
-                          .generation = m->generation,
-                          .reason = bytes_str(why.text),
-                          .is_compressed = verdict == VERDICT_WELCOME && wants_compression(m, h),
-                          .host = c->lane->host};
+                          .generation = m->generation};
+    if (a.verdict == VERDICT_WELCOME)
+        a.verdict = judge(c->lane, h, &why);
+    memcpy(x.connecting.address, h->address.p, h->address.n);
+    if (h->nonce.n)
+        memcpy(x.connecting.nonce, h->nonce.p, INTERNODE_NONCE);
+    stream_consume(c->channel.stream, size);
+    const int r =
+        a.verdict == VERDICT_WELCOME ? judge_trust(c, &x, h->nonce.n, deadline, &a, &why) : 0;
+    if (r < 0)
+        return r;
+    a.reason = bytes_str(why.text);
+    a.is_compressed = a.verdict == VERDICT_WELCOME && wants_compression(m, h);
+    a.host = c->lane->host;
     if (a.verdict != VERDICT_WELCOME)
         a.version = INTERNODE_VERSION_MAX;
-    internode_put_answer(stream_output(c->channel.stream), &a);
-    stream_kick(c->channel.stream);
+    send_answer(c, &a);
     if (a.verdict != VERDICT_WELCOME) {
         warn_once(c, (int)a.verdict, why.text);
         return ERR_REFUSED;
     }
-    memcpy(c->peer, h->address.p, h->address.n);
+    strcpy(c->peer, x.connecting.address);
     if (a.is_compressed)
         channel_compress(&c->channel, c->lane->env, &c->lane->stats.compression);
     lanes_forgive(c->lane, c->peer);
@@ -204,11 +270,8 @@ static int co_fn greet(incoming *c)
         int r = internode_read_hello(in, &h, &size, &e);
         if (r == 0 && move_to_its_worker(c, &h))
             return ERR_CLOSED;
-        if (r == 0) {
-            r = answer_hello(c, &h);
-            stream_consume(c->channel.stream, size);
-            return r;
-        }
+        if (r == 0)
+            return answer_hello(c, &h, size, deadline);
         if (r != ERR_EOF) {
             warn_once(c, r, e.text);
             return r;

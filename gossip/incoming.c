@@ -554,6 +554,18 @@ void incoming_shut(lane *l, const char *peer)
     }
 }
 
+void incoming_shut_unproven(lane *l, const map *spared_ips)
+{
+    const trust t = messaging_trust(l->m);
+    for (list *i = l->incoming.next; i != &l->incoming; i = i->next) {
+        const incoming *c = container_of(i, incoming, link);
+        stream *s = c->channel.stream;
+        if (s && !c->needs_no_secret && memcmp(&c->secret, t.secrets, sizeof c->secret) != 0 &&
+            !map_get(spared_ips, bytes_str(stream_peer_ip(s))))
+            stream_shut(s);
+    }
+}
+
 void incoming_add_traffic(const lane *l, const map *by_address)
 {
     for (list *i = l->incoming.next; i != &l->incoming; i = i->next) {

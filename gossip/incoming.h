@@ -37,6 +37,8 @@ typedef struct incoming {
     bool gone; /* nobody reads replies any more */
     message_volume received;
     co_event settled;
+    bool needs_no_secret; /* trust_needs_no_secret */
+    secret_key secret;    /* that the peer has proved; zeros: none */
 } incoming;
 
 /* Answers the peer's hello. After an error the connection must end, unless its stream has moved to

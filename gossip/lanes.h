@@ -1,6 +1,8 @@
 /* lanes.h: what messaging's files share. A lane is one worker's part, touched only on that worker's
  * thread: its links to peers and the connections that peers made to it. */
 #pragma once
+#include <pthread.h>
+
 #include "base/map.h"
 #include "base/vec.h"
 #include "gossip/messaging.h"
@@ -11,6 +13,7 @@ enum {
     SAID_MAX = 16,
     IDLE_TASKS_MAX = 64,
     RECENT_LINKS = 31,
+    BACKOFF_REFUSED_US = 30000000, /* another cluster does not become ours soon */
 };
 
 typedef struct lane lane;
@@ -111,6 +114,8 @@ struct messaging {
     unsigned next_said;
     unsigned n_lanes;
     lane *lanes;
+    pthread_mutex_t trust_lock;
+    trust trust;
 };
 
 static inline lane *lane_of(messaging *m, env *e)
@@ -131,6 +136,12 @@ static inline void volume_add(message_volume *to, message_volume x)
     to->n += x.n;
     to->bytes += x.bytes;
 }
+
+/* messaging.c: turns TRUST_AS_SEEDS into TRUST_ALL_FOR_NOW, and returns whether that holds. */
+bool messaging_follow_seed(messaging *m);
+
+/* hello.c: runs the handshakes of a link that has just connected. */
+int co_fn link_greet(peer_link *p, int64_t deadline, err_info *err);
 
 /* links.c */
 void links_add_traffic(const lane *l, const map *by_address);
@@ -160,6 +171,7 @@ void link_sweep(peer_link *p, int64_t now_us);
 void co_fn incoming_main(void *arg, stream *s); /* arg: the lane */
 /* All, or those of one peer. */
 void incoming_shut(lane *l, const char *peer);
+void incoming_shut_unproven(lane *l, const map *spared_ips);
 void incoming_done(lane *l);
 void incoming_add_traffic(const lane *l, const map *by_address);
 

@@ -11,7 +11,6 @@ enum {
     NEW_HOST_US = 60000000, /* by then, all nodes see the previous host as down */
     BACKOFF_FIRST_US = 50000,
     BACKOFF_MAX_US = 1000000,
-    BACKOFF_REFUSED_US = 30000000, /* another cluster does not become ours soon */
 };
 
 /* ---- replies that are waited for ---- */
@@ -99,109 +98,6 @@ static void take_reply(peer_link *p, const internode_frame *f)
 
 /* ---- a connection ---- */
 
-static int co_fn read_answer(peer_link *p, int64_t deadline, internode_answer *ret, err_info *err)
-{
-    for (;;) {
-        size_t size;
-        int r = internode_read_answer(stream_input(p->channel.stream), ret, &size, err);
-        if (r == 0)
-            stream_consume(p->channel.stream, size);
-        if (r != ERR_EOF)
-            return r;
-        r = stream_wait(p->channel.stream, size, deadline);
-        if (r < 0)
-            return err_set(err, r, "/%s did not answer the handshake", p->address);
-    }
-}
-
-static void note_rejection(peer_link *p, const char *reason)
-{
-    free(p->rejection);
-    p->rejection = reason ? xstrdup(reason) : NULL;
-}
-
-/* Accepts the answer to this node's hello, or logs once why the two cannot talk. */
-static int judge_answer(peer_link *p, const internode_answer *a, err_info *err)
-{
-    /* Two nodes can disagree on where the other is, for example while one of them joins. */
-    if (a->verdict == VERDICT_NEEDS_TLS && p->lane->m->tls.outgoing && !p->needs_tls) {
-        p->needs_tls = true;
-        return err_set(err, ERR_REFUSED, "/%s requires TLS", p->address);
-    }
-    /* A refusal by 0.4.0 looks like one by 0.5.0, so the message names the later release. */
-    const release_number release = release_of_handshake(a->version, true);
-    const bool is_too_old = a->verdict == VERDICT_VERSION && release_is_too_old(release);
-    if (is_too_old) {
-        release_refuse(release, p->address, err);
-    } else if (a->verdict != VERDICT_WELCOME) {
-        err_set(err, ERR_REFUSED, "/%s refuses this node: %.*s", p->address, (int)a->reason.n,
-                (const char *)a->reason.p);
-    } else if (!bytes_eq_str(a->address, p->address)) {
-        err_set(err, ERR_REFUSED, "/%s identifies itself as a different node, /%.*s", p->address,
-                (int)a->address.n, (const char *)a->address.p);
-    } else if (!internode_agree(a->version, a->version)) {
-        err_set(err, ERR_REFUSED, "/%s chose protocol version %u, which this node does not support",
-                p->address, a->version);
-    } else {
-        p->refusal_said = false;
-        note_rejection(p, NULL);
-        if (a->is_compressed)
-            channel_compress(&p->channel, p->lane->env, &p->lane->stats.compression);
-        return 0;
-    }
-    autofree char *reason = xprintf("it says '%.*s'", (int)a->reason.n, (const char *)a->reason.p);
-    note_rejection(p, a->verdict == VERDICT_WELCOME || is_too_old ? err->text : reason);
-    if (!p->refusal_said)
-        log_warn(p->lane->env->log, "%s", err->text);
-    p->refusal_said = true;
-    p->backoff_us = BACKOFF_REFUSED_US;
-    return ERR_REFUSED;
-}
-
-static int co_fn handshake(peer_link *p, int64_t deadline, err_info *err)
-{
-    const messaging *m = p->lane->m;
-    internode_answer answer;
-    internode_hello hello = {
-        .version_min = INTERNODE_VERSION_MIN,
-        .version_max = INTERNODE_VERSION_MAX,
-        .purpose = p->purpose,
-        .partitioner = m->partitioner,
-        .cluster_name = bytes_str(m->cluster_name),
-        .address = bytes_str(m->broadcast_address),
-        .generation = m->generation,
-        .worker = p->lane->env->worker,
-        .workers = m->n_lanes,
-        .compression = m->compression,
-        .dc_checksum = m->dc_checksum,
-        .tag_checksum = m->tag_checksum,
-    };
-    internode_put_hello(stream_output(p->channel.stream), &hello);
-    stream_kick(p->channel.stream);
-    int r = read_answer(p, deadline, &answer, err);
-    if (r < 0)
-        return r;
-    p->generation = answer.generation;
-    p->host = answer.host;
-    return judge_answer(p, &answer, err);
-}
-
-static int co_fn secure(peer_link *p, int64_t deadline, err_info *err)
-{
-    env *e = p->lane->env;
-    const messaging *m = p->lane->m;
-    if (!m->tls.outgoing || !(p->needs_tls || m->tls.is_encrypted(m->arg, e, p->address)))
-        return 0;
-    int r = stream_secure(p->channel.stream, m->tls.outgoing, TLS_CONNECT, deadline, err);
-    if (r < 0 && !p->refusal_said)
-        log_warn(e->log, "Cannot communicate with /%s: %s", p->address, err->text);
-    if (r == ERR_IO)
-        note_rejection(p, err->text);
-    p->refusal_said |= r < 0;
-    p->needs_tls &= r == 0; /* it may have turned TLS off since */
-    return r;
-}
-
 static int co_fn open_link(peer_link *p, err_info *err)
 {
     lane *l = p->lane;
@@ -212,9 +108,7 @@ static int co_fn open_link(peer_link *p, err_info *err)
     int r = env_connect(l->env, at, l->m->storage_port, deadline, &p->channel.stream, err);
     p->port_is_closed = r == ERR_REFUSED;
     if (r == 0)
-        r = secure(p, deadline, err);
-    if (r == 0)
-        r = handshake(p, deadline, err);
+        r = link_greet(p, deadline, err);
     if (r == 0 && (p->dropped || background_is_stopping(&l->tasks)))
         r = err_set(err, ERR_CLOSED, "/%s is down", p->address);
     return r;

@@ -229,7 +229,8 @@ typedef struct round {
     lane *lane;
     int result;
     err_info *err;
-    uuid host; /* for adopt_on_lane */
+    uuid host;             /* for adopt_on_lane */
+    const map *spared_ips; /* for disconnect_on_lane */
 } round;
 
 static void co_fn round_visit(void *arg)
@@ -367,6 +368,43 @@ void co_fn messaging_adopt_host(messaging *m, uuid host)
     on_all_lanes((round){m, adopt_on_lane, .host = host});
 }
 
+/* ---- whom to admit ---- */
+
+void messaging_set_trust(messaging *m, const trust *t)
+{
+    pthread_mutex_lock(&m->trust_lock);
+    m->trust = *t;
+    pthread_mutex_unlock(&m->trust_lock);
+}
+
+trust messaging_trust(messaging *m)
+{
+    pthread_mutex_lock(&m->trust_lock);
+    const trust t = m->trust;
+    pthread_mutex_unlock(&m->trust_lock);
+    return t;
+}
+
+bool messaging_follow_seed(messaging *m)
+{
+    pthread_mutex_lock(&m->trust_lock);
+    if (m->trust.mode == TRUST_AS_SEEDS)
+        m->trust.mode = TRUST_ALL_FOR_NOW;
+    const bool is_open = trust_is_open(&m->trust);
+    pthread_mutex_unlock(&m->trust_lock);
+    return is_open;
+}
+
+static void disconnect_on_lane(round *r, lane *l)
+{
+    incoming_shut_unproven(l, r->spared_ips);
+}
+
+void co_fn messaging_disconnect_unproven(messaging *m, const map *spared_ips)
+{
+    on_all_lanes((round){m, disconnect_on_lane, .spared_ips = spared_ips});
+}
+
 /* ---- peers up and down ---- */
 
 typedef struct notice {
@@ -492,6 +530,7 @@ messaging *messaging_new(env *home, const messaging_options *o)
     m->arg = o->arg;
     m->memory = o->memory;
     m->queue_bytes = o->queue_bytes ? o->queue_bytes : 32 << 20;
+    pthread_mutex_init(&m->trust_lock, NULL);
     m->n_lanes = home->workers;
     m->lanes = xzalloc_apart(m->n_lanes * sizeof *m->lanes);
     for (unsigned i = 0; i < m->n_lanes; i++) {
@@ -519,6 +558,7 @@ messaging *messaging_free(messaging *m)
         map_done(&m->lanes[i].links);
         incoming_done(&m->lanes[i]);
     }
+    pthread_mutex_destroy(&m->trust_lock);
     free(m->lanes);
     free(m->cluster_name);
     free(m->listen_address);

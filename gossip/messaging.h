@@ -23,6 +23,7 @@
 #include "base/map.h"
 #include "gossip/channel.h"
 #include "gossip/releases.h"
+#include "gossip/trust.h"
 #include "proto/internode/internode.h"
 #include "runtime/request.h"
 #include "runtime/tls.h"
@@ -37,6 +38,7 @@ typedef struct messaging_tls {
     tls_side accepts;
     bool optional;       /* peers need not encrypt where this node does */
     bool verify_address; /* a peer that connects needs a certificate for its broadcast address */
+    bool certifies;      /* both sides of an encrypted connection need a trusted certificate */
     /* Any worker; must not suspend. */
     bool (*is_encrypted)(void *arg, env *e, const char *peer);
 } messaging_tls;
@@ -149,6 +151,14 @@ bool messaging_is_connected(messaging *m, env *e, const char *peer);
 /* Why the last handshake of this worker with a peer failed, if the peer is up and the two are
  * configured differently (cluster name, partitioner, TLS); else NULL. Valid until a suspension. */
 const char *messaging_rejection(messaging *m, env *e, const char *peer);
+
+/* ---- whom to admit ---- */
+/* Any worker. It applies to the handshakes that follow. A new messaging admits everyone. */
+void messaging_set_trust(messaging *m, const trust *t);
+trust messaging_trust(messaging *m);
+/* Worker 0. Closes the connections that peers have made without proving the current secret, except
+ * those that need none, and those that come from an IP address among the map's keys. */
+void co_fn messaging_disconnect_unproven(messaging *m, const map *spared_ips);
 
 /* ---- which host has an address ---- (worker 0) */
 /* From now on, messages to this address are meant for this host. If another one answers there, only

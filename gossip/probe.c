@@ -3,16 +3,19 @@
 #include "proto/internode/internode.h"
 
 /* Offers every protocol version, so that the answer names the node's highest. It also asks for
- * compression, which only an extended answer grants. */
+ * compression, which only an extended answer grants, and for a challenge, which it does not meet:
+ * a node would log the refusal of a peer that cannot prove its secret. */
 static void send_hello(stream *s, const probe_options *o)
 {
+    static const uint8_t nonce[INTERNODE_NONCE];
     const internode_hello hello = {.version_min = 1,
                                    .version_max = INTERNODE_VERSION_MAX,
                                    .partitioner = o->partitioner,
                                    .cluster_name = bytes_str(o->cluster_name),
                                    .address = bytes_str(o->broadcast_address),
                                    .workers = 1,
-                                   .compression = COMPRESS_ALL_LINKS};
+                                   .compression = COMPRESS_ALL_LINKS,
+                                   .nonce = bytes_of(nonce, sizeof nonce)};
     internode_put_hello(stream_output(s), &hello);
     stream_kick(s);
 }
@@ -25,7 +28,7 @@ static release_number co_fn read_release(stream *s, int64_t deadline)
     while ((r = internode_read_answer(stream_input(s), &answer, &size, NULL)) == ERR_EOF)
         if (stream_wait(s, size, deadline) < 0)
             return RELEASE_UNKNOWN;
-    return r == 0 && answer.verdict == VERDICT_WELCOME
+    return r == 0 && (answer.verdict == VERDICT_WELCOME || answer.verdict == VERDICT_CHALLENGE)
                ? release_of_handshake(answer.version, answer.is_compressed)
                : RELEASE_UNKNOWN;
 }

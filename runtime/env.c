@@ -52,6 +52,11 @@ void env_secret(env *e, uint8_t *ret, size_t n)
         ret[i] = (uint8_t)(e->ops->secret ? e->ops->secret() : env_random(e));
 }
 
+int env_load_keys(env *e, const key_engine **ret, err_info *err)
+{
+    return e->ops->load_keys(ret, err);
+}
+
 /* ---- coroutines ---- */
 
 void env_spawn(env *e, void (*fn)(void *arg), void *arg)

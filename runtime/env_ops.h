@@ -11,6 +11,7 @@
 #include "runtime/certificates.h"
 #include "runtime/env.h"
 #include "runtime/sched.h"
+#include "runtime/tls/keys.h"
 
 struct stream {
     env *env;
@@ -63,6 +64,7 @@ struct env_ops {
     uint64_t (*blocked_count)(void); /* NULL: a thread never blocks */
     uint64_t (*random)(env *e);
     uint64_t (*secret)(void); /* NULL: `random` will do */
+    int (*load_keys)(const key_engine **ret, err_info *err);
     void (*post)(env *to, void (*fn)(void *arg), void *arg);
     env *(*take_idle)(env *e); /* NULL: any other worker will do */
     void (*offload)(env *e, env_pool pool, void (*fn)(void *arg), void *arg);

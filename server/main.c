@@ -287,12 +287,29 @@ static int read_config(daemon_process *d, err_info *err)
     return r;
 }
 
+/* Earlier releases serve the network without an authenticator. */
+static int co_fn check_upgrade(env *home, const config *c, err_info *err)
+{
+    node *n = config_refuses_network(c) ? node_new(c, home, err) : NULL;
+    const bool is_upgrade = n && old_peers_is_upgrade(n);
+    node_free(n);
+    return is_upgrade
+               ? err_set(err, ERR_CONFIG,
+                         "After the upgrade, this node would refuse its clients and peers on "
+                         "other machines. To keep serving them, first add authenticator: "
+                         "AllowAllAuthenticator to %s",
+                         c->file)
+               : 0;
+}
+
 /* A node may be running with this configuration, so its ports may be in use. */
 static void co_fn check_start(void *arg)
 {
     daemon_process *d = arg;
     err_info err = {0};
-    if (preflight_check(runtime_env(d->runtime, 0), d->config, d->config, &err) < 0)
+    env *home = runtime_env(d->runtime, 0);
+    if (preflight_check(home, d->config, d->config, &err) < 0 ||
+        check_upgrade(home, d->config, &err) < 0)
         d->failed = complain(err.text);
     identity_services_check_files(runtime_env(d->runtime, 0), d->config);
     runtime_stop(d->runtime);

@@ -1,8 +1,8 @@
-/* Hello and answer. */
+/* Hello, answer and proofs. */
 #include "base/hash.h"
 #include "proto/internode/internode.h"
 
-enum { KIND_HELLO = 1, KIND_ANSWER = 2, CODEC_LZ4 = 1 };
+enum { KIND_HELLO = 1, KIND_ANSWER = 2, KIND_PROOFS = 3, CODEC_LZ4 = 1 };
 
 static const uint8_t magic[4] = {'I', 'L', 'I', 'N'};
 
@@ -72,12 +72,14 @@ void internode_put_hello(buf *out, const internode_hello *h)
         buf_be32(out, h->worker);
         buf_be32(out, h->workers);
     }
-    if (h->workers && (h->compression || h->tag_checksum)) {
+    if (h->workers && (h->compression || h->tag_checksum || h->nonce.n)) {
         buf_u8(out, (uint8_t)h->compression);
         buf_be32(out, h->dc_checksum);
     }
-    if (h->workers && h->tag_checksum)
+    if (h->workers && (h->tag_checksum || h->nonce.n))
         buf_be32(out, h->tag_checksum);
+    if (h->workers)
+        buf_bytes(out, h->nonce);
     greeting_end(out, at);
 }
 
@@ -105,11 +107,28 @@ int internode_read_hello(bytes in, internode_hello *ret, size_t *ret_size, err_i
         h.compression = wanted <= COMPRESS_ALL_LINKS ? wanted : COMPRESS_NO_LINKS;
         h.dc_checksum = rd_be32(&rd);
         h.tag_checksum = rd_left(&rd) >= sizeof h.tag_checksum ? rd_be32(&rd) : 0;
+        h.nonce = rd_left(&rd) >= INTERNODE_NONCE ? rd_take(&rd, INTERNODE_NONCE) : BYTES_EMPTY;
     }
     if (rd.bad || !is_address(h.address))
         return err_set(e, ERR_PROTOCOL, "a malformed hello");
     *ret = h;
     return 0;
+}
+
+static void put_proofs(buf *out, const internode_proofs *p)
+{
+    buf_u8(out, (uint8_t)p->n);
+    buf_put(out, p->at, p->n * sizeof *p->at);
+}
+
+static internode_proofs read_proofs(reader *rd)
+{
+    internode_proofs p = {.n = rd_u8(rd)};
+    const bytes all = rd_take(rd, p.n * sizeof *p.at);
+    rd->bad |= p.n > INTERNODE_PROOFS_MAX;
+    if (!rd->bad && p.n)
+        memcpy(p.at, all.p, all.n);
+    return p;
 }
 
 void internode_put_answer(buf *out, const internode_answer *a)
@@ -118,11 +137,17 @@ void internode_put_answer(buf *out, const internode_answer *a)
     buf_vbytes(out, a->address);
     buf_be32(out, (uint32_t)a->generation);
     buf_vbytes(out, a->reason);
-    const bool has_host = !uuid_eq(a->host, (uuid){0});
+    const bool has_trust = a->is_open_for_now || a->nonce.n || a->proofs.n;
+    const bool has_host = has_trust || !uuid_eq(a->host, (uuid){0});
     if (a->is_compressed || has_host)
         buf_u8(out, a->is_compressed ? CODEC_LZ4 : 0);
     if (has_host)
         buf_bytes(out, uuid_bytes(&a->host));
+    if (has_trust) {
+        buf_u8(out, a->is_open_for_now);
+        buf_vbytes(out, a->nonce);
+        put_proofs(out, &a->proofs);
+    }
     greeting_end(out, at);
 }
 
@@ -140,9 +165,36 @@ int internode_read_answer(bytes in, internode_answer *ret, size_t *ret_size, err
     a.is_compressed = rd_left(&rd) && rd_u8(&rd) == CODEC_LZ4;
     if (rd_left(&rd) >= sizeof a.host)
         a.host = rd_uuid(&rd);
-    if (rd.bad || !is_address(a.address))
+    if (rd_left(&rd) && a.version >= RELEASE_0_9_PROTOCOL) {
+        a.is_open_for_now = rd_u8(&rd);
+        a.nonce = rd_vbytes(&rd);
+        a.proofs = read_proofs(&rd);
+    }
+    if (rd.bad || !is_address(a.address) ||
+        a.nonce.n != (a.verdict == VERDICT_CHALLENGE ? INTERNODE_NONCE : 0))
         return err_set(e, ERR_PROTOCOL, "a malformed handshake response");
     *ret = a;
+    return 0;
+}
+
+void internode_put_proofs(buf *out, const internode_proofs *p)
+{
+    size_t at = greeting_begin(out, KIND_PROOFS, 0, 0, 0);
+    put_proofs(out, p);
+    greeting_end(out, at);
+}
+
+int internode_read_proofs(bytes in, internode_proofs *ret, size_t *ret_size, err_info *e)
+{
+    greeting g = {0};
+    int r = read_greeting(in, KIND_PROOFS, &g, ret_size, e);
+    if (r < 0)
+        return r;
+    reader rd = reader_of(g.body);
+    const internode_proofs p = read_proofs(&rd);
+    if (rd.bad)
+        return err_set(e, ERR_PROTOCOL, "malformed proofs");
+    *ret = p;
     return 0;
 }
 

@@ -3,7 +3,8 @@
  * A connection opens with a hello of the side that connected and an answer (welcome or refusal).
  * Both carry the range of protocol versions that a node speaks; the answer names the one to use,
  * so a newer node talks to an older one. Bodies end with room: what a newer node appends to a
- * hello or an answer is skipped. Then both sides send frames.
+ * hello or an answer is skipped. An answer that is a challenge gets proofs, and another answer
+ * follows. Then both sides send frames.
  *
  * Owner:  pure functions; what is read are slices of the input, arrays are the arena's.
  * Errors: ERR_EOF: more input is needed; ERR_PROTOCOL, ERR_CORRUPT (bad CRC), ERR_TOO_LARGE.
@@ -37,6 +38,8 @@ enum {
     INTERNODE_BODY_MAX = 256 << 20, /* with its context */
     INTERNODE_CONTEXT_MAX = UINT8_MAX,
     INTERNODE_ADDRESS_MAX = 45, /* a textual IP */
+    INTERNODE_NONCE = 16,
+    INTERNODE_PROOFS_MAX = 4,
 };
 
 /* ---- verbs ---- */
@@ -104,6 +107,8 @@ typedef enum verb_sender { FROM_CURRENT_RING, FROM_ANY_RING } verb_sender;
     X(VERB_INDEX_PLAN, 105, "INDEX_PLAN", WORK_READ, FROM_CURRENT_RING)                            \
     X(VERB_PEER_REPORT, 112, "PEER_REPORT", WORK_CONTROL, FROM_ANY_RING)                           \
     X(VERB_MANAGEMENT, 113, "MANAGEMENT", WORK_CONTROL, FROM_ANY_RING)                             \
+    X(VERB_SECRET_STATE, 114, "SECRET_STATE", WORK_CONTROL, FROM_ANY_RING)                         \
+    X(VERB_SECRET_OFFER, 115, "SECRET_OFFER", WORK_CONTROL, FROM_ANY_RING)                         \
     X(VERB_OPERATION, 120, "BACKUP", WORK_CONTROL, FROM_CURRENT_RING)                              \
     X(VERB_RESTORE_PIECE, 121, "RESTORE_PIECE", WORK_STREAM, FROM_CURRENT_RING)
 
@@ -155,7 +160,17 @@ typedef struct internode_hello {
     internode_compression compression; /* likewise; it needs `workers` */
     uint32_t dc_checksum;              /* with compression: CRC-32 of its data center's name */
     uint32_t tag_checksum;             /* with workers: CRC-32 of its cluster_tag; 0: none */
+    bytes nonce; /* with workers: INTERNODE_NONCE bytes if the sender can meet a challenge */
 } internode_hello;
+
+typedef struct internode_proof {
+    uint8_t b[32];
+} internode_proof;
+
+typedef struct internode_proofs {
+    internode_proof at[INTERNODE_PROOFS_MAX];
+    unsigned n;
+} internode_proofs;
 
 typedef enum internode_verdict {
     VERDICT_WELCOME,
@@ -165,8 +180,10 @@ typedef enum internode_verdict {
     VERDICT_ADDRESS, /* the address is the answering node's own */
     VERDICT_PURPOSE,
     VERDICT_BUSY,
-    VERDICT_NEEDS_TLS,  /* the answering node would encrypt this link */
-    VERDICT_CERTIFICATE /* it is not for the address in the hello */
+    VERDICT_NEEDS_TLS,   /* the answering node would encrypt this link */
+    VERDICT_CERTIFICATE, /* it is not for the address in the hello */
+    VERDICT_CHALLENGE,
+    VERDICT_UNTRUSTED
 } internode_verdict;
 
 typedef struct internode_answer {
@@ -174,9 +191,12 @@ typedef struct internode_answer {
     uint8_t version; /* to be spoken; of a refusal: the highest known */
     bytes address;
     int32_t generation;
-    bytes reason;       /* a sentence, of a refusal */
-    bool is_compressed; /* what follows, in both directions; only if the hello asked for it */
-    uuid host;          /* of the answering node; zeros: unknown */
+    bytes reason;            /* a sentence, of a refusal */
+    bool is_compressed;      /* what follows, in both directions; only if the hello asked for it */
+    uuid host;               /* of the answering node; zeros: unknown */
+    bool is_open_for_now;    /* the node admits everyone until all members have the secret */
+    bytes nonce;             /* INTERNODE_NONCE bytes, in a challenge and only there */
+    internode_proofs proofs; /* in a welcome: one, if a proof has fitted */
 } internode_answer;
 
 void internode_put_hello(buf *out, const internode_hello *h);
@@ -184,6 +204,8 @@ void internode_put_hello(buf *out, const internode_hello *h);
 int internode_read_hello(bytes in, internode_hello *ret, size_t *ret_size, err_info *e);
 void internode_put_answer(buf *out, const internode_answer *a);
 int internode_read_answer(bytes in, internode_answer *ret, size_t *ret_size, err_info *e);
+void internode_put_proofs(buf *out, const internode_proofs *p);
+int internode_read_proofs(bytes in, internode_proofs *ret, size_t *ret_size, err_info *e);
 /* The version that both speak, or 0. */
 uint8_t internode_agree(uint8_t min, uint8_t max);
 

@@ -27,6 +27,13 @@ static int64_t now_us(env *e)
     return (epoch_us ? epoch_us + mono_us(e) : machine_us(e)) + node_of(e)->skew_us;
 }
 
+static int load_keys(const key_engine **ret, err_info *err)
+{
+    (void)err;
+    *ret = &ilion_key_engine;
+    return 0;
+}
+
 static uint64_t random_u64(env *e)
 {
     return random_next(&node_of(e)->sim->random);
@@ -123,6 +130,7 @@ const struct env_ops sim_ops = {
     .boot_us = mono_us,
     .mono_us = mono_us,
     .random = random_u64,
+    .load_keys = load_keys,
     .post = post,
     .offload = offload,
     .listen = net_listen,

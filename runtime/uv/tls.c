@@ -35,11 +35,25 @@ typedef struct uv_tls {
     handshakes accepting[];        /* by worker */
 } uv_tls;
 
-static int load_engine(const tls_engine **ret, err_info *err)
+static const void *find_in_module(const char *symbol)
 {
     void *module = dlopen(MODULE, RTLD_NOW);
-    *ret = module ? dlsym(module, TLS_ENGINE) : NULL;
+    return module ? dlsym(module, symbol) : NULL;
+}
+
+static int load_engine(const tls_engine **ret, err_info *err)
+{
+    *ret = find_in_module(TLS_ENGINE);
     return *ret ? 0 : err_set(err, ERR_CONFIG, "TLS cannot be loaded: %s", dlerror());
+}
+
+int uv_load_keys(const key_engine **ret, err_info *err)
+{
+    *ret = find_in_module(KEY_ENGINE);
+    return *ret ? 0
+                : err_set(err, ERR_CONFIG,
+                          "The cluster's secret needs a module that cannot be loaded: %s",
+                          dlerror());
 }
 
 int uv_tls_new(env *e, const tls_options *o, tls **ret, err_info *err)

@@ -359,6 +359,7 @@ const struct env_ops uv_ops = {
     .blocked_count = blocked_count,
     .random = random_u64,
     .secret = seed,
+    .load_keys = uv_load_keys,
     .post = post,
     .take_idle = take_idle,
     .offload = offload,

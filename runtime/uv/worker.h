@@ -134,6 +134,7 @@ int uv_stream_read_preamble(stream *s, uint8_t *to, size_t n, int64_t deadline);
 /* tls.c */
 int uv_tls_new(env *e, const tls_options *o, tls **ret, err_info *err);
 void uv_tls_free(tls *t);
+int uv_load_keys(const key_engine **ret, err_info *err);
 int uv_tls_reload(tls *t, err_info *err);
 certificate_list uv_tls_list_certificates(tls *t, arena *a);
 int uv_stream_secure(stream *s, const tls_handshake *h);

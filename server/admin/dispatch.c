@@ -8,6 +8,7 @@
 #include "server/admin/monitor/monitor.h"
 #include "server/admin/port.h"
 #include "server/admin/request/audit.h"
+#include "server/clients/barred.h"
 
 enum { RUNNING_MAX = 128 }; /* for each role */
 
@@ -31,6 +32,8 @@ static void route(admin_request *q)
 static int check_open(admin_request *q)
 {
     const config *c = q->node->config;
+    if (node_bars(q->node, q->connection->stream))
+        return node_refuse_barred(&q->err);
     if (q->admin->stopping)
         return err_set(&q->err, ERR_OVERLOADED, "the node is stopping");
     if (c->admin_encryption && !c->admin_encryption_optional && !q->connection->secure)

@@ -1,5 +1,6 @@
 #include "server/clients/client_io.h"
 
+#include "server/clients/barred.h"
 #include "server/identity/services.h"
 
 enum {
@@ -13,7 +14,8 @@ enum {
 void client_io_begin(worker *w, connection *c, stream *s, client_port port)
 {
     worker_add(w, c, s, port);
-    c->requires_login = node_requires_login(w->node);
+    c->is_barred = node_bars(w->node, s);
+    c->requires_login = node_requires_login(w->node) || c->is_barred;
     c->account = account_new(&w->node->client_memory);
 }
 

@@ -259,7 +259,8 @@ static void warn_of_exposure(const node *n)
     const config *c = n->config;
     const char *weakness = storage_port_weakness(c);
     bool passwords = strcmp(c->authenticator, "AllowAllAuthenticator") != 0;
-    if (weakness && (passwords || c->server_require_client_auth))
+    const bool has_secret = (passwords || c->cluster_secret) && !c->admits_any_peer;
+    if (weakness && !has_secret && !c->is_private && (passwords || c->server_require_client_auth))
         log_warn(n->home->log,
                  "The storage port %s:%d does not authenticate nodes (%s): any process that "
                  "reaches it can join the cluster and read all data, including password hashes. "
@@ -441,6 +442,7 @@ messaging_tls encryption_of_peers(node *n)
                            .optional = c->server_encryption_optional,
                            .verify_address =
                                c->server_require_endpoint && c->server_require_client_auth,
+                           .certifies = c->server_require_client_auth,
                            .is_encrypted = is_encrypted};
 }
 

@@ -94,6 +94,15 @@ bool state_is_of_this_release(bytes generation, bytes release)
            release.p[4] == release_net_version(RELEASE_CURRENT);
 }
 
+int co_fn state_last_release(node *n, arena *a, release_number *ret, err_info *err)
+{
+    bytes v;
+    const int r = state_get(n, "release", a, &v, err);
+    *ret = v.n == 5 ? release_of_net_version(bytes_str(arena_printf(a, "%u", v.p[4])))
+                    : RELEASE_UNKNOWN;
+    return r;
+}
+
 int co_fn state_set_generation(node *n, int32_t generation, err_info *err)
 {
     uint8_t out[4];

@@ -39,7 +39,8 @@ typedef struct connection {
     bool login_undecided; /* an identity service is down, so it closes without an answer */
     /* For connections that carry requests (client_io.h). */
     bool requires_login;
-    bool watched; /* a coroutine monitors its unsent responses */
+    bool is_barred; /* it comes from another machine, and the node serves only its own */
+    bool watched;   /* a coroutine monitors its unsent responses */
     size_t unsent_charged;
     /* For client_clock_us: the total time for which the client has left answers unread, and since
      * when it does so now, or 0. */

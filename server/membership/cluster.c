@@ -18,6 +18,7 @@
 #include "server/membership/peer_list.h"
 #include "server/membership/safeguards.h"
 #include "server/membership/schema_sync.h"
+#include "server/membership/secret.h"
 #include "server/membership/token_claims.h"
 #include "server/native/connection.h"
 #include "server/observe/storage_guards.h"
@@ -284,10 +285,12 @@ int co_fn cluster_open(node *n, const endpoint *identity, err_info *err)
     self.status = bootstrap_status(n);
     n->ring = ring_new(n->info.partitioner, &self, 1, 0, NULL);
     open_messaging(n);
+    n->cluster->secret = secret_new(n);
     n->cluster->membership = membership_new(n);
     n->cluster->token_claims = token_claims_new(n);
     n->cluster->safeguards = safeguards_new(n);
-    return open_gossip(n, &self, err);
+    r = open_gossip(n, &self, err);
+    return r < 0 ? r : secret_load(n->cluster->secret, err);
 }
 
 /* ---- closing ---- */
@@ -331,6 +334,7 @@ void co_fn cluster_close(node *n)
     n->cluster->membership = membership_free(n->cluster->membership);
     n->cluster->token_claims = token_claims_free(n->cluster->token_claims);
     n->cluster->safeguards = safeguards_free(n->cluster->safeguards);
+    n->cluster->secret = secret_free(n->cluster->secret);
     n->messaging = messaging_free(n->messaging);
 }
 

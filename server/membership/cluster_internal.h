@@ -29,6 +29,7 @@ struct cluster {
     struct safeguards *safeguards;
     struct schema_sync *schema_sync;
     struct peer_list *peer_list;
+    struct cluster_secret *secret;
 
     bool expelled;   /* gossip says that this node has left the ring, or was removed */
     bool join_waits; /* join.h */

@@ -13,6 +13,7 @@
 #include "server/membership/peer_list.h"
 #include "server/membership/safeguards.h"
 #include "server/membership/schema_sync.h"
+#include "server/membership/secret.h"
 #include "server/membership/topology_file.h"
 #include "storage/storage.h"
 
@@ -250,10 +251,14 @@ int co_fn join_prepare(node *n, err_info *err)
     if (r == 0)
         r = founding_check_history(n, err);
     if (r == 0)
+        secret_choose_peers(n->cluster->secret);
+    if (r == 0)
         r = messaging_start(n->messaging, err);
     n->cluster->management.reachable = r == 0;
     if (r == 0)
         r = ask_seeds(n, err);
+    if (r == 0)
+        secret_start(n->cluster->secret);
     if (r == 0 && (n->is_new_to_release || !cluster_is_member(n)))
         r = old_peers_check_members(n, err);
     if (r == 0)

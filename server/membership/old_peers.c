@@ -121,6 +121,7 @@ static void co_fn add_seed(void *arg, unsigned i)
 
 typedef struct saved_state {
     bytes peers;
+    bool has_run;
     bool is_current; /* this release ran the last generation */
 } saved_state;
 
@@ -145,6 +146,7 @@ static saved_state co_fn peek_state(survey *s, const char *commitlog_dir)
         return (saved_state){0};
     saved_state state = {.peers = peek_value(s, from, "peers")};
     const bytes generation = peek_value(s, from, "gossip_generation");
+    state.has_run = generation.n;
     state.is_current = state_is_of_this_release(generation, peek_value(s, from, "release"));
     peek_close(from);
     return state;
@@ -180,6 +182,15 @@ int co_fn old_peers_check_saved(node *n, err_info *err)
     int r = ask_all(&s, err);
     survey_done(&s);
     return r;
+}
+
+bool co_fn old_peers_is_upgrade(node *n)
+{
+    survey s;
+    survey_init(&s, n);
+    const saved_state state = peek_state(&s, n->config->commitlog_directory);
+    survey_done(&s);
+    return state.has_run && !state.is_current;
 }
 
 int co_fn old_peers_check_members(node *n, err_info *err)

@@ -16,3 +16,5 @@ int co_fn old_peers_check_saved(node *n, err_info *err);
 /* After the seeds were asked: asks all known nodes, if gossip names one as too old. This finds
  * coordinators, which are not saved, and peers that were slow to answer before. */
 int co_fn old_peers_check_members(node *n, err_info *err);
+/* Whether the data directory holds a node that an earlier release ran last. It may still run. */
+bool co_fn old_peers_is_upgrade(node *n);

@@ -3,6 +3,7 @@
 
 #include "base/must.h"
 #include "cql/auth/access.h"
+#include "server/clients/barred.h"
 #include "server/native/audit.h"
 #include "server/native/call.h"
 #include "server/native/handoff.h"
@@ -86,6 +87,8 @@ static int handle_startup(native_call *r)
     native_connection *c = r->c;
     native_compression before = c->compression;
     bool version = false;
+    if (c->base.is_barred)
+        return node_refuse_barred(r->rq->err);
     if (c->greeted)
         return err_set(r->rq->err, ERR_PROTOCOL, "Unexpected message STARTUP, %s",
                        c->ready ? "the connection is ready" : "expecting AUTH_RESPONSE");

@@ -2,6 +2,7 @@
 
 #include "base/must.h"
 #include "coordinator/timeouts.h"
+#include "server/clients/barred.h"
 #include "server/clients/levels.h"
 #include "server/observe/audit/audit.h"
 #include "server/observe/slow_queries.h"
@@ -168,6 +169,8 @@ static int co_fn limit_call(thrift_context *x)
 static int co_fn run_call(thrift_context *x)
 {
     enum thrift_method method = x->call->method;
+    if (x->session->base.is_barred)
+        return node_refuse_barred(x->rq.err);
     if ((size_t)method >= ARRAY_LEN(handlers) || !handlers[method])
         return err_set(x->rq.err, ERR_NOT_SUPPORTED, "%s is not supported yet",
                        thrift_method_name(method));

@@ -36,12 +36,24 @@ static unsigned workers_of(const sim_cluster_options *o)
     return o->workers ? o->workers : WORKERS;
 }
 
+/* The lines that let the members and their clients in, unless the test's own lines mention them. */
+static const char *choose_access(const char *lines)
+{
+    if (!strstr(lines, "authenticator:"))
+        return "authenticator: AllowAllAuthenticator\n";
+    return strstr(lines, "PasswordAuthenticator") && !strstr(lines, "cluster_secret:")
+               ? "cluster_secret: "
+                 "5ec2e75ec2e75ec2e75ec2e75ec2e75ec2e75ec2e75ec2e75ec2e75ec2e75ec2\n"
+               : "";
+}
+
 static char *yaml_of(const sim_cluster_options *o, const sim_member *m)
 {
     char sync[64] = "";
     if (o->sync_ms)
         snprintf(sync, sizeof sync, "commitlog_sync: periodic\ncommitlog_sync_period: %ums\n",
                  o->sync_ms);
+    const char *more = o->config ? o->config : "";
     const char *name = o->ring ? "Sim" : m->address;
     const char *seeds = o->regions ? "10.0.0.1,10.1.0.2" : "10.0.0.1,10.0.0.2";
     return xprintf("cluster_name: '%s'\n"
@@ -63,9 +75,9 @@ static char *yaml_of(const sim_cluster_options *o, const sim_member *m)
                    "  - class_name: org.apache.cassandra.locator.SimpleSeedProvider\n"
                    "    parameters:\n"
                    "      - seeds: '%s'\n"
-                   "%s",
+                   "%s%s",
                    name, m->address, m->address, o->num_tokens, sync, o->memtable_mib,
-                   o->ring ? seeds : m->address, o->config ? o->config : "");
+                   o->ring ? seeds : m->address, choose_access(more), more);
 }
 
 static config *configure(const sim_cluster_options *o, const sim_member *m)

@@ -389,6 +389,8 @@ static const command commands[] = {
      GET("settings"), .format = format_auto_repair_config},
     {"getcidrgroupsofip", NULL, "<address>", "Print the CIDR groups of an IP address", 1, 1,
      GET("cidr/groups"), .params = {"ip"}, .format = format_cidr_groups},
+    {"getclustersecret", NULL, "", "Print the cluster_secret for a new node", 0, 0,
+     GET("cluster-secret"), .format = format_cluster_secret},
     {"getcompactionthreshold",
      NULL,
      "<keyspace> <table>",

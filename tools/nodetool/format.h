@@ -117,6 +117,7 @@ void format_audit_log(buf *out, const json_t *status);
 void format_auto_repair_config(buf *out, const json_t *settings);
 void format_token_check(buf *out, const json_t *answer);
 void format_seeds(buf *out, const json_t *settings);
+void format_cluster_secret(buf *out, const json_t *answer);
 void format_default_rf(buf *out, const json_t *settings);
 void format_gcstats(buf *out, const json_t *info);
 void format_samples(buf *out, const json_t *samples, bool all); /* all: -a chose no samplers */

@@ -2,6 +2,7 @@
 #include "base/must.h"
 #include "base/text.h"
 #include "server/admin/endpoints/handlers.h"
+#include "server/membership/secret.h"
 
 /* ---- describecluster ---- */
 
@@ -137,4 +138,13 @@ int co_fn admin_failuredetector(admin_request *q)
                 list, json_pack("{s:s, s:f}", "address", m->address, "phi", gossip_phi(g, m, now)));
     }
     return 0;
+}
+
+int co_fn admin_cluster_secret(admin_request *q)
+{
+    const char *secret;
+    const int r = secret_text(q->node, &q->arena, &secret, &q->err);
+    if (r == 0)
+        q->json = json_pack("{s:s}", "secret", secret);
+    return r;
 }

@@ -110,6 +110,11 @@ void format_seeds(buf *out, const json_t *settings)
     put_seeds(out, "Current list of seed node IPs", settings);
 }
 
+void format_cluster_secret(buf *out, const json_t *answer)
+{
+    buf_printf(out, "%s\n", field_str(answer, "secret"));
+}
+
 int run_reload_seeds(session *s, err_info *err)
 {
     json_t *settings;

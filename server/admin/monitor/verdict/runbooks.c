@@ -2,7 +2,7 @@
 #include "base/must.h"
 #include "server/admin/monitor/verdict/findings.h"
 
-enum { KINDS_MAX = 13 }; /* the most kinds that link to one page */
+enum { KINDS_MAX = 14 }; /* the most kinds that link to one page */
 
 static const struct {
     const char *path;
@@ -17,7 +17,7 @@ static const struct {
     {"/runbooks/requests-fail.md",
      {"requests_failing", "no_quorum", "overloaded", "schema_disagreement", "clock_skew",
       "default_password", "restore_interrupted", "directory_failing", "token_keys_failing",
-      "protection_differs", "roles_unreplicated"}},
+      "protection_differs", "peers_unauthenticated", "network_refused", "roles_unreplicated"}},
     {"/runbooks/slow-cluster.md",
      {"hot_partition", "huge_partition", "tombstone_reads", "lwt_contention", "compaction_behind",
       "wasteful_scan", "cpu_saturated", "disk_saturated", "slow_replica", "dominant_client",

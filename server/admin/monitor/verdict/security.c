@@ -2,6 +2,7 @@
 #include "server/admin/monitor/monitor.h"
 #include "server/admin/monitor/verdict/findings.h"
 #include "server/core/protections.h"
+#include "server/membership/secret.h"
 
 /* Members may differ for this long after the last start of a node with changed protections. */
 enum { ROLLING_CHANGE_S = 3600 };
@@ -165,9 +166,44 @@ static void find_default_password(const findings *f)
                                                   "superuser and drop this one."});
 }
 
+/* ---- the storage port ---- */
+
+static void find_open_storage_port(const findings *f)
+{
+    const char *member;
+    const secret_gap gap = secret_find_gap(f->q->node, &member);
+    reason_words words = {
+        "peers_unauthenticated", LEVEL_WARNING,
+        "Any machine that reaches the storage port can join without a password.",
+        arena_printf(&f->q->arena, "This node waits for %s.", member),
+        "The port closes by itself once every member is up and runs this release with passwords, "
+        "and no two differ in cluster_secret. Remove a member that will not return."};
+    if (gap == SECRET_NOT_REQUIRED) {
+        words.evidence = "cassandra.yaml names AllowAllInternodeAuthenticator.";
+        words.advice = "Remove internode_authenticator from every node, and restart them.";
+    } else if (gap == SECRET_CHANGING) {
+        words.level = LEVEL_NOTICE;
+        words.text = "The cluster's former secret is still accepted.";
+        words.advice = "Restart every member with the same cluster_secret. Remove a member that "
+                       "will not return.";
+    }
+    if (gap != SECRET_NO_GAP)
+        findings_put(f, &words);
+}
+
+static void find_refused_network(const findings *f)
+{
+    if (config_refuses_network(f->q->node->config))
+        findings_put(f, &(reason_words){"network_refused", LEVEL_WARNING,
+                                        "This node refuses other machines.",
+                                        .advice = "It " CONFIG_PRIVATE_TEXT "."});
+}
+
 void security_find(const findings *f)
 {
     find_differences(f);
     find_default_password(f);
+    find_open_storage_port(f);
+    find_refused_network(f);
     find_unreplicated_roles(f);
 }
