@@ -16,6 +16,7 @@ static void try_greetings(bytes in, arena *a)
 {
     internode_hello h;
     internode_answer w;
+    internode_proofs p;
     size_t size;
     buf out = {0};
     (void)a;
@@ -28,6 +29,8 @@ static void try_greetings(bytes in, arena *a)
     out.n = 0;
     if (internode_read_answer(in, &w, &size, NULL) == 0)
         internode_put_answer(&out, &w);
+    if (internode_read_proofs(in, &p, &size, NULL) == 0)
+        internode_put_proofs(&out, &p);
     buf_done(&out);
 }
 

@@ -18,6 +18,7 @@ fuzz_targets = {
   'native': [native],
   'checked': [native],
   'internode': [internode],
+  'handshake': [gossip, runtime_sim],
   'row': [model],
   'type': [model],
   'commitlog': [storage],

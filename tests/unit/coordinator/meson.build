@@ -7,6 +7,7 @@ unit_programs += {'coordinator': {
   'tests': {
     'bursts': ['test_bursts.c'],
     'catching-up': ['derived/test_catching_up.c'],
+    'cluster-secret': ['ring_changes/test_cluster_secret.c'],
     'counter-shards': ['derived/test_counter_shards.c'],
     'dead-nodes': ['ring_changes/test_dead_nodes.c'],
     'decommission': ['ring_changes/test_decommission.c'],

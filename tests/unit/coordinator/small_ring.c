@@ -151,12 +151,12 @@ static void co_fn test_main(void *arg)
     disconnect(&x->ring);
 }
 
-static void run_on_cluster(sim_cluster_options o, ring_test x)
+static void run_on_cluster(sim_cluster_options o, uint64_t seed, ring_test x)
 {
     test_allow_leaks();
     o.memtable_mib = 8;
     o.ring = true;
-    sim *s = sim_new(1);
+    sim *s = sim_new(seed);
     sim_cluster *c = sim_cluster_new(s, &o);
     x.ring = (small_ring){s, c->members};
     x.ring.logs_in = x.is_prepared && o.config &&
@@ -168,11 +168,16 @@ static void run_on_cluster(sim_cluster_options o, ring_test x)
 
 void small_ring_run(const char *config, void co_fn (*test)(small_ring *r))
 {
-    run_on_cluster((sim_cluster_options){.n = STARTED + 1, .num_tokens = 4, .config = config},
+    run_on_cluster((sim_cluster_options){.n = STARTED + 1, .num_tokens = 4, .config = config}, 1,
                    (ring_test){.test = test, .is_prepared = true});
 }
 
 void small_ring_run_unstarted(sim_cluster_options o, void co_fn (*test)(small_ring *r))
 {
-    run_on_cluster(o, (ring_test){.test = test});
+    small_ring_run_seeded(o, 1, test);
+}
+
+void small_ring_run_seeded(sim_cluster_options o, uint64_t seed, void co_fn (*test)(small_ring *r))
+{
+    run_on_cluster(o, seed, (ring_test){.test = test});
 }

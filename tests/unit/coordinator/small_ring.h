@@ -27,6 +27,7 @@ void small_ring_run(const char *config, void co_fn (*test)(small_ring *r));
 /* The same with other members, of which none is started, and without ks.t. It sets the options of
  * the commit log and the memtables. */
 void small_ring_run_unstarted(sim_cluster_options o, void co_fn (*test)(small_ring *r));
+void small_ring_run_seeded(sim_cluster_options o, uint64_t seed, void co_fn (*test)(small_ring *r));
 /* Gives the first n members, at most four, one fixed token each before they start. The first member
  * owns the default role, and the fourth takes a part of the third's range. */
 void small_ring_fix_tokens(small_ring *r, unsigned n);

@@ -11,5 +11,6 @@ unit_programs += {'gossip': {
     'ring': ['test_ring.c'],
     'seed-names': ['test_seed_names.c'],
     'transition': ['test_transition.c'],
+    'trust': ['test_trust.c'],
   },
 }}
