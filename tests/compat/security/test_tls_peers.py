@@ -365,7 +365,8 @@ def test_optional_accepts_plain_nodes(make_node, keys):
     ({}, None),
 ])
 def test_an_open_storage_port_is_reported(make_node, keys, options, weakness):
-    node = make_node(config=for_nodes(keys, **options) + 'authenticator: PasswordAuthenticator\n')
+    node = make_node(config=for_nodes(keys, **options) + 'authenticator: PasswordAuthenticator\n'
+                     'internode_authenticator: AllowAllInternodeAuthenticator\n')
     said = re.findall(r'does not authenticate nodes \((.*?)\)', whole_log(node))
     assert len(said) == bool(weakness) and all(weakness in line for line in said)
     assert 'send their passwords' not in whole_log(node)
