@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "base/vec.h"
 #include "gossip/messaging.h"
+#include "gossip/trust.h"
 #include "runtime/background.h"
 
 enum {

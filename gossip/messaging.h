@@ -23,12 +23,12 @@
 #include "base/map.h"
 #include "gossip/channel.h"
 #include "gossip/releases.h"
-#include "gossip/trust.h"
 #include "proto/internode/internode.h"
 #include "runtime/request.h"
 #include "runtime/tls.h"
 
 typedef struct messaging messaging;
+struct trust; /* trust.h */
 
 enum { CONNECT_TIMEOUT_US = 2000000 }; /* unless the options have one */
 
@@ -154,8 +154,8 @@ const char *messaging_rejection(messaging *m, env *e, const char *peer);
 
 /* ---- whom to admit ---- */
 /* Any worker. It applies to the handshakes that follow. A new messaging admits everyone. */
-void messaging_set_trust(messaging *m, const trust *t);
-trust messaging_trust(messaging *m);
+void messaging_set_trust(messaging *m, const struct trust *t);
+struct trust messaging_trust(messaging *m);
 /* Worker 0. Closes the connections that peers have made without proving the current secret, except
  * those that need none, and those that come from an IP address among the map's keys. */
 void co_fn messaging_disconnect_unproven(messaging *m, const map *spared_ips);

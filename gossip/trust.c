@@ -16,7 +16,7 @@ static buf signed_text(const transcript *x, proof_side side)
 
 internode_proof trust_prove(const trust *t, unsigned secret, const transcript *x, proof_side side)
 {
-    _Static_assert(sizeof(internode_proof) == KEY_BYTES, "a proof is one HMAC");
+    _Static_assert(sizeof(internode_proof) == SECRET_BYTES, "a proof is one HMAC");
     internode_proof proof;
     buf text = signed_text(x, side);
     t->engine->sign(&t->secrets[secret], buf_view(&text), proof.b);

@@ -17,16 +17,16 @@ static bool stretch(bytes text, bytes salt, secret_key *ret)
     return done == 1;
 }
 
-static void sign(const secret_key *key, bytes message, uint8_t ret[KEY_BYTES])
+static void sign(const secret_key *key, bytes message, uint8_t ret[SECRET_BYTES])
 {
     must(HMAC(EVP_sha256(), key->b, sizeof key->b, message.p, message.n, ret, NULL));
 }
 
-static bool verify(const secret_key *key, bytes message, const uint8_t code[KEY_BYTES])
+static bool verify(const secret_key *key, bytes message, const uint8_t code[SECRET_BYTES])
 {
-    uint8_t expected[KEY_BYTES];
+    uint8_t expected[SECRET_BYTES];
     sign(key, message, expected);
-    return CRYPTO_memcmp(expected, code, KEY_BYTES) == 0;
+    return CRYPTO_memcmp(expected, code, SECRET_BYTES) == 0;
 }
 
 const key_engine ilion_key_engine = {stretch, sign, verify};

@@ -135,7 +135,7 @@ static void co_fn disconnect_strangers(const cluster_secret *s)
 
 /* A rank and a name of a secret. Of two, the better one is greater by memcmp. */
 typedef struct secret_id {
-    uint8_t rank, name[KEY_BYTES];
+    uint8_t rank, name[SECRET_BYTES];
 } secret_id;
 
 static secret_id identify(const cluster_secret *s, const secret_key *secret, secret_rank rank)
@@ -158,8 +158,8 @@ static bool gives_way(const secret_id *held, const secret_id *to)
 
 static void offer(const cluster_secret *s, const char *peer)
 {
-    uint8_t body[1 + KEY_BYTES] = {(uint8_t)s->list.rank};
-    memcpy(body + 1, s->list.at[0].b, KEY_BYTES);
+    uint8_t body[1 + SECRET_BYTES] = {(uint8_t)s->list.rank};
+    memcpy(body + 1, s->list.at[0].b, SECRET_BYTES);
     messaging_send(s->node->messaging, REQUEST(s->node->home, NULL, &(err_info){0}),
                    &(message){peer, VERB_SECRET_OFFER, bytes_of(body, sizeof body)});
 }
@@ -172,7 +172,7 @@ static int answer_question(void *arg, request *rq, const message *q, buf *reply)
     if (q->body.n < sizeof theirs)
         return err_set(rq->err, ERR_CORRUPT, "a malformed body: secret state");
     memcpy(&theirs, q->body.p, sizeof theirs);
-    const bool is_same = own.rank && memcmp(own.name, theirs.name, KEY_BYTES) == 0;
+    const bool is_same = own.rank && memcmp(own.name, theirs.name, SECRET_BYTES) == 0;
     if (s->is_started && wants_secret(s->node) && theirs.rank && !is_same &&
         gives_way(&theirs, &own) && is_known(s->node, q->peer))
         offer(s, q->peer);
@@ -186,11 +186,11 @@ static int co_fn take_offer(void *arg, request *rq, const message *q, buf *reply
     cluster_secret *s = arg;
     secret_key secret;
     (void)reply;
-    if (q->body.n < 1 + KEY_BYTES || q->body.p[0] > RANK_FIXED)
+    if (q->body.n < 1 + SECRET_BYTES || q->body.p[0] > RANK_FIXED)
         return err_set(rq->err, ERR_CORRUPT, "a malformed body: secret offer");
     if (!s->is_started || !wants_secret(s->node) || !is_known(s->node, q->peer))
         return 0;
-    memcpy(secret.b, q->body.p + 1, KEY_BYTES);
+    memcpy(secret.b, q->body.p + 1, SECRET_BYTES);
     co_lock(s->node->home, &s->changing);
     const secret_id own = current_id(s), offered = identify(s, &secret, q->body.p[0]);
     if (gives_way(&own, &offered)) {
@@ -395,7 +395,7 @@ int secret_text(const node *n, arena *a, const char **ret, err_info *err)
 {
     const cluster_secret *s = n->cluster->secret;
     if (s->list.rank == RANK_FIXED)
-        *ret = hex_text(a, "", bytes_of(s->list.at[0].b, KEY_BYTES));
+        *ret = hex_text(a, "", bytes_of(s->list.at[0].b, SECRET_BYTES));
     else if (!wants_secret(n))
         return err_set(err, ERR_INVALID, "This node requires no secret of other nodes");
     else

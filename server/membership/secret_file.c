@@ -5,7 +5,7 @@
 #include "base/hex.h"
 #include "base/must.h"
 
-enum { FILE_BYTES_MAX = 4096, DIGITS = 2 * KEY_BYTES };
+enum { FILE_BYTES_MAX = 4096, DIGITS = 2 * SECRET_BYTES };
 
 static const char *const rank_names[] = {[RANK_NONE] = "former",
                                          [RANK_RANDOM] = "random",
@@ -25,7 +25,7 @@ static bool parse_digits(const char *text, arena *a, secret_key *ret)
 {
     const bytes key = strlen(text) == DIGITS ? hex_parse(a, bytes_str(text)) : BYTES_NULL;
     if (key.p)
-        memcpy(ret->b, key.p, KEY_BYTES);
+        memcpy(ret->b, key.p, SECRET_BYTES);
     return key.p;
 }
 
@@ -95,7 +95,7 @@ int co_fn secret_file_write(node *n, const secret_list *l, err_info *err)
     buf text = {0};
     job_init(&x, n);
     for (unsigned i = 0; i < l->n; i++) {
-        hex_put(&text, "", bytes_of(l->at[i].b, KEY_BYTES));
+        hex_put(&text, "", bytes_of(l->at[i].b, SECRET_BYTES));
         buf_printf(&text, " %s\n", rank_names[i ? RANK_NONE : l->rank]);
     }
     x.text = buf_finish(&text, &x.arena);
@@ -136,7 +136,7 @@ int co_fn secret_list_configure(node *n, const key_engine *engine, secret_list *
     if (rank <= l->rank && rank != RANK_FIXED)
         return 0;
     if (rank == RANK_RANDOM)
-        env_secret(n->home, x.secret.b, KEY_BYTES);
+        env_secret(n->home, x.secret.b, SECRET_BYTES);
     const int r = rank == RANK_RANDOM ? 0 : env_offload_job(n->home, POOL_IO, derive, &x, err);
     if (r == 0)
         secret_list_push(l, &x.secret, rank);

@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/must.h"
 #include "gossip/messaging.h"
+#include "gossip/trust.h"
 #include "runtime/sim/sim.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

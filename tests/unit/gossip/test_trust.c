@@ -1,6 +1,7 @@
 /* The proof of the cluster's secret, between real nodes and against a scripted peer that has only
  * what it has seen on the network. */
 #include "gossip/messaging.h"
+#include "gossip/trust.h"
 #include "runtime/sim/sim.h"
 #include "tests/unit/runtime/suite.h"
 #include "tests/unit/test_main.h"

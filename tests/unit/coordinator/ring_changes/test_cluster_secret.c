@@ -1,4 +1,5 @@
 /* How a ring gets, keeps and changes its secret. The last member is the newcomer. */
+#include "gossip/trust.h"
 #include "server/membership/secret.h"
 #include "tests/unit/coordinator/small_ring.h"
 #include "tests/unit/test_main.h"
