@@ -20,6 +20,7 @@ struct stream {
     uint64_t sent;
     size_t input_max; /* stream_limit_input */
     bool aborted;     /* stream_close must not linger */
+    bool forwarded;   /* stream_set_peer has replaced the address */
     char peer[64], peer_ip[48];
 };
 
@@ -88,6 +89,9 @@ struct env_ops {
     /* NULL: streams do not move. */
     bool (*stream_move)(stream *s, env *to, void (*on_accept)(void *arg, stream *s), void *arg);
     void (*stream_close)(stream *s);
+    bool (*has_address)(env *e, const char *ip);
+    bool (*stream_peer_is_local)(stream *s);    /* NULL: its address decides */
+    bool (*stream_peer_is_operator)(stream *s); /* NULL: a machine has only one user */
 
     /* All NULL: there is no TLS. */
     int (*tls_new)(env *e, const tls_options *o, tls **ret, err_info *err);

@@ -10,7 +10,7 @@ if cc.has_header('valgrind/valgrind.h')
 endif
 
 runtime_lib = static_library('runtime', 'background.c', 'backlog.c', 'co.c', 'env.c', 'env_call.c', 'env_file.c', 'env_time.c', 'long_work.c', 'memory_line.c', 'rare_path.c', 'request.c',
-  'preamble.c', 'sched.c', 'sync_point.c', 'tls.c', 'token_bucket.c', 'trace.c',
+  'peers.c', 'preamble.c', 'sched.c', 'sync_point.c', 'tls.c', 'token_bucket.c', 'trace.c',
   c_args: runtime_args, include_directories: inc, dependencies: [base, fcontext],
   implicit_include_directories: false) # sched.h is the system's, too
 runtime = declare_dependency(link_with: runtime_lib, dependencies: [base, fcontext],

@@ -18,6 +18,7 @@ int co_fn stream_read_preamble(stream *s, uint8_t *to, size_t n, int64_t deadlin
 
 void stream_set_peer(stream *s, const char *ip, uint16_t port)
 {
+    s->forwarded = true;
     snprintf(s->peer_ip, sizeof s->peer_ip, "%s", ip);
     snprintf(s->peer, sizeof s->peer, strchr(ip, ':') ? "[%s]:%u" : "%s:%u", ip, port);
 }

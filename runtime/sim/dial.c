@@ -71,6 +71,11 @@ static sim_node *node_at(sim_node *from, const char *ip)
     return NULL;
 }
 
+bool net_has_address(env *e, const char *ip)
+{
+    return node_at(node_of(e), ip) == node_of(e);
+}
+
 /* ---- listening ---- */
 
 static bool serves(const net_listener *l, const char *ip, uint16_t port)

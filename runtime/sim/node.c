@@ -135,6 +135,7 @@ const struct env_ops sim_ops = {
     .stream_has_ended = net_stream_has_ended,
     .stream_shut = net_stream_shut,
     .stream_close = net_stream_close,
+    .has_address = net_has_address,
     .open = disk_open,
     .file_close = disk_close,
     .file_append = disk_append,

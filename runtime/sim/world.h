@@ -132,6 +132,7 @@ void net_stream_take_output(stream *s);
 void net_stream_kick(stream *s);
 int net_stream_drain(stream *s, size_t below, int64_t deadline);
 bool net_stream_has_ended(stream *s);
+bool net_has_address(env *e, const char *ip);
 void net_stream_shut(stream *s);
 void net_stream_close(stream *s);
 /* Coroutines for accepted connections. */

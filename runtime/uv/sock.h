@@ -10,7 +10,8 @@ typedef struct sock {
     unsigned magic;
     uv_poll_t poll;
     int fd;
-    tls_session *tls; /* NULL: in the clear */
+    struct sockaddr_in6 peer; /* or a sockaddr_in */
+    tls_session *tls;         /* NULL: in the clear */
     const tls_engine *engine;
     int watching;    /* events we poll for */
     int error;       /* errno of the first failure */

@@ -88,6 +88,7 @@ sock *sock_new(worker *w, int fd, const struct sockaddr_storage *peer)
     address_format(peer, s->base.peer_ip, s->base.peer);
     s->magic = SOCK_MAGIC;
     s->fd = fd;
+    memcpy(&s->peer, peer, sizeof s->peer);
     s->linger = (sched_timer){.fn = on_linger, .arg = s};
     s->poll.data = s;
     co_event_init(&s->readable);

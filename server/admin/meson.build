@@ -7,7 +7,7 @@ static_files = custom_target('static_files', output: 'static_files.c', depfile: 
 
 admin_needs = [server, http_parser, jansson, nettle, leveldb]
 admin_lib = static_library('admin', static_files,
-  'http/addresses.c', 'http/guard.c', 'http/http.c',
+  'http/guard.c', 'http/http.c',
   'request/access.c', 'request/audit.c', 'request/choice.c', 'request/params.c', 'request/relay.c',
   'request/request.c', 'request/restore_choice.c',
   'endpoints/actions.c', 'endpoints/audit.c', 'endpoints/backups.c',

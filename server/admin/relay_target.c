@@ -92,8 +92,8 @@ static int check_policy(job *j)
     admin_request *q = &j->q;
     const config *c = q->node->config;
     bool is_private = c->admin_address && address_is_loopback(c->admin_address);
-    if (c->admin_relay == ADMIN_RELAY_NEVER ||
-        (c->admin_relay == ADMIN_RELAY_AUTO && is_private && !address_is_own(j->peer)))
+    if (c->admin_relay == ADMIN_RELAY_NEVER || (c->admin_relay == ADMIN_RELAY_AUTO && is_private &&
+                                                !env_has_address(q->node->home, j->peer)))
         return err_set(&q->err, ERR_UNAUTHORIZED,
                        "Node %s accepts no requests through other nodes. Use its own management "
                        "port, or set admin_relay: always there",
@@ -114,7 +114,7 @@ static int identify_caller(job *j)
         q->rq.user = cql_trust_role(n->cql, n->home, j->role, j->role_created);
         return 0;
     }
-    q->for_local_caller = j->caller_is_local && address_is_own(j->peer);
+    q->for_local_caller = j->caller_is_local && env_has_address(q->node->home, j->peer);
     if (!access_has_logins(n) ||
         (n->config->admin_login == ADMIN_LOGIN_REMOTE && q->for_local_caller))
         return 0;

@@ -7,7 +7,6 @@
 #include "base/alloc.h"
 #include "base/must.h"
 #include "server/admin/endpoints/table_trends.h"
-#include "server/admin/http/addresses.h"
 #include "server/admin/request/relay.h"
 
 enum { STEP_US = HISTORY_STEP_S * 1000000, EARLY_US = 500000 };
@@ -95,8 +94,8 @@ static void co_fn run_sampler(void *arg)
     monitor *m = arg;
     sampler *s autofree = xzalloc(sizeof *s);
     s->monitor = m;
-    address_get_interface(m->admin->node->config->listen_address, s->interface,
-                          sizeof s->interface);
+    network_find_interface(m->admin->node->config->listen_address, s->interface,
+                           sizeof s->interface);
     take_sample(s);
     while (await_next_step(m)) {
         take_sample(s);

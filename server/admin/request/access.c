@@ -175,6 +175,7 @@ int co_fn access_check_node(admin_request *q)
         return check(q, to_act_on(q, MAY_MODIFY, "backup"));
     case ADMIN_RESTORE:
         return check(q, to_act_on(q, MAY_EXECUTE, "restore"));
+    case ADMIN_SECRET:
     case ADMIN_UNDECLARED:
         break;
     }

@@ -20,6 +20,7 @@ typedef enum admin_permission {
     ADMIN_BACKUP,     /* EXECUTE on MBEAN 'backup' */
     ADMIN_DELETE_BACKUP, /* MODIFY on MBEAN 'backup' */
     ADMIN_RESTORE,       /* EXECUTE on MBEAN 'restore', and permissions on the data */
+    ADMIN_SECRET,        /* a superuser, or an operator without a login; it is never relayed */
 } admin_permission;
 
 typedef struct admin_request admin_request;

@@ -40,16 +40,9 @@ json_t *request_answer_list(admin_request *q, const char *name)
     return json_object_get(q->json, name);
 }
 
-/* Whether the caller runs on this machine. A local program connects from the address of an
- * interface, even to another loopback address. A service mesh's sidecar forwards remote callers
- * from an address such as 127.0.0.6, so that counts only with admin_trust_all_loopback. */
 bool request_is_local(const admin_request *q)
 {
-    if (!q->connection)
-        return q->for_local_caller;
-    const char *ip = stream_peer_ip(q->connection->stream);
-    return q->node->config->admin_trust_all_loopback ? address_is_own(ip)
-                                                     : address_is_of_interface(ip);
+    return q->connection ? stream_peer_is_local(q->connection->stream) : q->for_local_caller;
 }
 
 int request_check_awaited(admin_request *q)

@@ -8,7 +8,7 @@
 #include "coordinator/coordinator.h"
 #include "cql/auth/access.h"
 #include "runtime/background.h"
-#include "server/admin/http/addresses.h"
+#include "runtime/peers.h"
 #include "server/admin/http/http.h"
 #include "server/admin/request/endpoint.h"
 #include "server/core/node.h"

@@ -1,5 +1,7 @@
 #include "server/inspect/metrics/machine.h"
 
+#include <arpa/inet.h>
+#include <ifaddrs.h>
 #include <inttypes.h>
 #include <mntent.h>
 #include <stdio.h>
@@ -10,6 +12,8 @@
 #include <sys/sysmacros.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "config/config.h"
 
 /* The first n numbers of a file, after a prefix of its first line. */
 static bool read_numbers(const char *path, const char *prefix, uint64_t *ret, unsigned n)
@@ -103,6 +107,29 @@ void disk_get_figures(const char *directory, disk_figures *ret)
 
 /* /proc/net describes the node's own network namespace, and /sys/class/net that of whichever
  * process has mounted it. */
+static bool address_equals(const struct sockaddr *own, const char *ip)
+{
+    struct in_addr v4;
+    struct in6_addr v6;
+    if (own->sa_family == AF_INET && inet_pton(AF_INET, ip, &v4) == 1)
+        return ((const struct sockaddr_in *)own)->sin_addr.s_addr == v4.s_addr;
+    return own->sa_family == AF_INET6 && inet_pton(AF_INET6, ip, &v6) == 1 &&
+           memcmp(&((const struct sockaddr_in6 *)own)->sin6_addr, &v6, sizeof v6) == 0;
+}
+
+/* The label of an alias, such as eth0:1, begins with the name of its interface. */
+void network_find_interface(const char *ip, char *ret_name, size_t cap)
+{
+    struct ifaddrs *all;
+    snprintf(ret_name, cap, "%s", address_is_loopback(ip) ? "lo" : "");
+    if (*ret_name || getifaddrs(&all) != 0)
+        return;
+    for (const struct ifaddrs *i = all; i; i = i->ifa_next)
+        if (i->ifa_addr && address_equals(i->ifa_addr, ip))
+            snprintf(ret_name, cap, "%.*s", (int)strcspn(i->ifa_name, ":"), i->ifa_name);
+    freeifaddrs(all);
+}
+
 void network_get_figures(const char *interface, network_figures *ret)
 {
     char line[512], name[32];

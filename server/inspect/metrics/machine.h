@@ -6,6 +6,7 @@
  */
 #pragma once
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 typedef struct machine_figures {
@@ -36,4 +37,6 @@ typedef struct network_figures {
     bool is_known;
     uint64_t received_bytes, sent_bytes; /* by all programs, since the interface was created */
 } network_figures;
+/* Writes the name of the network interface that has this address, or "" if none has it. */
+void network_find_interface(const char *ip, char *ret_name, size_t cap);
 void network_get_figures(const char *interface, network_figures *ret);
