@@ -134,13 +134,11 @@ rpc_port: 9160
 # The management port (HTTP), for nodetool, the dashboard and metrics. JMX_PORT in cassandra-env.sh
 # overrides it.
 # admin_port: 7199
-# With an authenticator, the callers that must log in to the management port: never, remote (other
-# machines, except for the monitoring routes), except_monitoring (this machine too) or always. See
-# docs/operate/management-port.md.
+# With an authenticator, the callers that must log in to the management port: remote (other
+# machines, except for the monitoring routes), except_monitoring (this machine too) or always.
+# Without a login, only root and the node's user and group can manage the node. With never, anybody
+# can. See docs/operate/management-port.md.
 # admin_login: remote
-# Whether callers from all of 127.0.0.0/8 count as local on the management port. A service mesh's
-# sidecar forwards remote callers from such an address.
-# admin_trust_all_loopback: false
 # Whether other nodes may relay management requests to this one, as the dashboard does: always, never,
 # or auto (not from other machines if admin_address is a loopback address).
 # admin_relay: auto
@@ -490,7 +488,8 @@ rpc_port: 9160
 # parameters. The validator takes the identity from a spiffe:// URI, or from the common name.
 authenticator: AllowAllAuthenticator
 #   {class_name: MutualTlsAuthenticator, parameters: {validator_class_name: SpiffeCertificateValidator}}
-# Another password for that superuser. It applies only when the role is created.
+# The password of that superuser. It applies only when the role is created. If it is blank, the
+# default password works only on a node's own machine.
 # initial_superuser_password:
 
 # An LDAP directory checks the passwords of the names that ADD IDENTITY 'ldap:NAME' has bound to a

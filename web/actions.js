@@ -64,7 +64,7 @@ async function runOn(page, addresses, title, step) {
 export function offer(page, options) {
   const refusal = page.session.refused.execute;
   if (!refusal) return dialog(options);
-  dialog({ title: options.title, content: [notice('warning', refusal), h('p.muted', 'Log in with a role that may act on nodes.')] });
+  dialog({ title: options.title, content: [notice('warning', refusal), page.session.logins && h('p.muted', 'Log in with a role that may act on nodes.')] });
 }
 
 // ---- maintenance ----

@@ -50,6 +50,7 @@ function showHeader() {
       h('span.health', overview && h('a', { href: href(['overview']), title: overview.verdict.summary },
         badge(overview.verdict.level, VERDICTS[overview.verdict.level]))),
       button('◐', toggleTheme, { class: 'plain', 'aria-label': 'Switch between light and dark', title: 'Light or dark' }),
+      session && !session.role && session.refused.execute && h('span.muted', { title: session.refused.execute }, 'View only'),
       api.hasLogin() && [h('span.role', session?.role), button('Log out', logOut, { class: 'small' })],
       !api.hasLogin() && session?.logins && button('Log in', logIn, { class: 'small' })));
 }

@@ -38,8 +38,10 @@ const CARDS = [
 ];
 
 function hiddenNote(page) {
+  const { role, logins, refused } = page.session;
+  if (!logins && refused.execute) return h('p.muted', `Partition keys are hidden. ${refused.execute}`);
   return h('p.muted', 'Partition keys are shown only to a role that may read the table without masks. ',
-    !page.session.role && page.session.logins && button('Log in', page.logIn, { class: 'small' }));
+    !role && logins && button('Log in', page.logIn, { class: 'small' }));
 }
 
 export function topPartitions(page, params) {

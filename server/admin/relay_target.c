@@ -1,7 +1,7 @@
 /* relay_target.c: runs the requests that other nodes relay to this one.
  *
- * The serving node vouches for the caller's role. This node applies its own admin_relay, its own
- * admin_login and the role's permissions.
+ * The serving node vouches for the caller's role or standing. This node applies its own
+ * admin_relay, its own admin_login and the role's permissions.
  */
 #include <stdlib.h>
 
@@ -19,9 +19,9 @@ typedef struct job {
     const char *peer;
     uint64_t ticket;
     admin_request q;
-    bool collects;        /* the request is one of monitor_endpoint */
-    bool caller_is_local; /* on the serving node's machine */
-    bytes role;           /* null: anonymous */
+    bool collects;     /* the request is one of monitor_endpoint */
+    unsigned standing; /* on the serving node, such as RELAY_OPERATOR */
+    bytes role;        /* null: anonymous */
     int64_t role_created;
 } job;
 
@@ -55,7 +55,7 @@ static int decode_request(job *j, bytes body)
     admin_request *q = &j->q;
     reader in = reader_of(body);
     bytes method = rd_vbytes(&in), path = rd_vbytes(&in), client = rd_vbytes(&in);
-    j->caller_is_local = rd_u8(&in);
+    j->standing = rd_u8(&in);
     j->role = rd_nullable(&in);
     j->role_created = rd_svint(&in);
     if (in.bad)
@@ -106,6 +106,18 @@ static int check_policy(job *j)
     return 0;
 }
 
+/* Without passwords, whoever runs one node manages the ring, and so does a role whose permission
+ * the serving node has checked. With passwords, a standing holds only on its own machine. */
+static peer_standing standing_here(const job *j)
+{
+    const node *n = j->q.node;
+    if (node_requires_login(n) && !env_has_address(n->home, j->peer))
+        return PEER_REMOTE;
+    if (j->role.p || j->standing == RELAY_OPERATOR)
+        return PEER_OPERATOR;
+    return j->standing == RELAY_LOCAL_USER ? PEER_LOCAL_USER : PEER_REMOTE;
+}
+
 static int identify_caller(job *j)
 {
     admin_request *q = &j->q;
@@ -114,9 +126,9 @@ static int identify_caller(job *j)
         q->rq.user = cql_trust_role(n->cql, n->home, j->role, j->role_created);
         return 0;
     }
-    q->for_local_caller = j->caller_is_local && env_has_address(q->node->home, j->peer);
+    q->standing = standing_here(j);
     if (!access_has_logins(n) ||
-        (n->config->admin_login == ADMIN_LOGIN_REMOTE && q->for_local_caller))
+        (n->config->admin_login == ADMIN_LOGIN_REMOTE && q->standing != PEER_REMOTE))
         return 0;
     return err_set(&q->err, ERR_BAD_CREDENTIALS, "Node %s requires a role name and a password",
                    n->config->broadcast_address);

@@ -7,7 +7,7 @@ static bool reaches_cql_port(const admin_request *q)
 {
     const config *c = q->node->config;
     const char *own = c->admin_address ? c->admin_address : c->listen_address;
-    bool local = q->connection && request_is_local(q);
+    bool local = q->connection && q->standing != PEER_REMOTE;
     return q->rq.user || local || strcmp(c->rpc_address, own) == 0 ||
            strcmp(c->rpc_address, "::") == 0 ||
            (strcmp(c->rpc_address, "0.0.0.0") == 0 && !strchr(own, ':'));

@@ -18,6 +18,8 @@ int co_fn admin_audit_status(admin_request *q)
 #define X(name) json_object_set_new(q->json, #name, json_string(o->name));
     AUDIT_TEXT_OPTIONS(X)
 #undef X
+    if (access_only_looks(q) && *o->archive_command) /* it may hold credentials */
+        json_object_set_new(q->json, "archive_command", json_string("(hidden)"));
     return 0;
 }
 

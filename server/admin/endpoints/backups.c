@@ -58,8 +58,11 @@ int co_fn admin_backups(admin_request *q)
 /* The lines of a restore can name roles and their grants. */
 static bool may_see_lines(admin_request *q, const job *j)
 {
-    return j->order.kind != OPERATION_RESTORE || !q->rq.user ||
-           (j->requester && strcmp(j->requester, user_name(q->rq.user)) == 0) ||
+    if (j->order.kind != OPERATION_RESTORE)
+        return true;
+    if (!q->rq.user)
+        return !access_only_looks(q);
+    return (j->requester && strcmp(j->requester, user_name(q->rq.user)) == 0) ||
            user_is_superuser(&q->rq);
 }
 

@@ -31,11 +31,23 @@ static json_t *value_json(const char *text, arena *a)
     return text ? json_string(unicode_valid_copy(a, bytes_str(text))) : json_null();
 }
 
+/* A command line may hold credentials. */
+static bool next_setting(admin_request *q, size_t *i, config_setting *ret)
+{
+    if (!settings_next(q->node, i, &q->arena, ret))
+        return false;
+    if (access_only_looks(q) && !ret->idle && strstr(ret->name, "_command")) {
+        ret->value = NULL;
+        ret->hidden = true;
+    }
+    return true;
+}
+
 int co_fn admin_settings(admin_request *q)
 {
     config_setting s;
     q->json = json_object();
-    for (size_t i = 0; settings_next(q->node, &i, &q->arena, &s);)
+    for (size_t i = 0; next_setting(q, &i, &s);)
         json_object_set_new(q->json, s.name, value_json(s.value, &q->arena));
     return 0;
 }
@@ -69,7 +81,7 @@ int co_fn admin_setting_details(admin_request *q)
     config_setting c;
     bool listed[SETTINGS_N + 1] = {0};
     json_t *list = request_answer_list(q, "settings");
-    for (size_t i = 0; settings_next(q->node, &i, &q->arena, &c);) {
+    for (size_t i = 0; next_setting(q, &i, &c);) {
         listed[setting_find(c.name)] = true;
         json_array_append_new(list, details_json(q, &c));
     }

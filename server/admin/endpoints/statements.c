@@ -81,8 +81,9 @@ int co_fn admin_top_partitions(admin_request *q)
     for (partition_list l = 0; l < PARTITION_LISTS_N; l++) {
         json_t *list = json_array();
         for (unsigned i = 0; i < top.n[l]; i++)
-            json_array_append_new(list, json_pack("{s:s?, s:I}", "key", top.of[l][i].key, "amount",
-                                                  (json_int_t)top.of[l][i].amount));
+            json_array_append_new(list, json_pack("{s:s?, s:I}", "key",
+                                                  access_only_looks(q) ? NULL : top.of[l][i].key,
+                                                  "amount", (json_int_t)top.of[l][i].amount));
         json_object_set_new(q->json, partition_list_name(l), list);
     }
     return 0;

@@ -1,6 +1,7 @@
 /* access.c: which callers must log in to the management port, and what a role may do there.
  *
- * A caller that gives credentials acts as that role, even where no login is required.
+ * A caller that gives credentials acts as that role, even where no login is required. Without a
+ * login, those who run the node may do everything, and all others may only look.
  */
 #include "cql/auth/access.h"
 
@@ -16,14 +17,27 @@ bool access_has_logins(const node *n)
     return node_requires_login(n) && n->config->admin_login != ADMIN_LOGIN_NEVER;
 }
 
+static bool is_monitoring(const admin_request *q)
+{
+    return q->endpoint && q->endpoint->permission == ADMIN_MONITOR;
+}
+
 static bool requires_login(const admin_request *q)
 {
     int setting = q->node->config->admin_login;
     if (setting == ADMIN_LOGIN_ALWAYS)
         return true;
-    if (q->endpoint && q->endpoint->permission == ADMIN_MONITOR)
+    if (is_monitoring(q))
         return false;
-    return setting == ADMIN_LOGIN_EXCEPT_MONITORING || !request_is_local(q);
+    return setting == ADMIN_LOGIN_EXCEPT_MONITORING || q->standing == PEER_REMOTE;
+}
+
+static peer_standing co_fn find_standing(admin_connection *c)
+{
+    if (!c->has_standing)
+        c->standing = stream_peer_standing(c->stream);
+    c->has_standing = true;
+    return c->standing;
 }
 
 /* Logs a request in, unless too many logins are in progress. If `password` is NULL, `name` is the
@@ -82,7 +96,8 @@ static void add_access_advice(admin_request *q)
 {
     err_set(&q->err, q->err.code,
             "%s. Logins need the replicas of system_auth. To get in without them, %s"
-            "run nodetool on the node's own machine without a username or a certificate",
+            "run nodetool on the node's own machine without a username or a certificate, as "
+            "root or the node's user",
             arena_strdup(&q->arena, q->err.text),
             q->node->config->admin_login == ADMIN_LOGIN_REMOTE
                 ? ""
@@ -92,6 +107,8 @@ static void add_access_advice(admin_request *q)
 int co_fn access_authenticate(admin_request *q)
 {
     bool has_credentials = http_header(&q->http, "Authorization") || identity_of(q).p;
+    if (!is_monitoring(q) && !(has_credentials && access_has_logins(q->node)))
+        q->standing = find_standing(q->connection);
     if (!access_has_logins(q->node) || (!has_credentials && !requires_login(q)))
         return 0;
     int r = log_in_by_request(q);
@@ -112,9 +129,31 @@ int co_fn access_require_role(admin_request *q)
 
 /* ---- permissions ---- */
 
-/* An anonymous caller gets this far only if it needs no login, and then has every permission. */
+#define ONLY_OPERATORS "only root, the node's user and the members of its group can do this"
+
+bool access_only_looks(const admin_request *q)
+{
+    return !q->rq.user && q->standing != PEER_OPERATOR &&
+           q->node->config->admin_login != ADMIN_LOGIN_NEVER;
+}
+
+static int refuse_looker(admin_request *q)
+{
+    if (access_has_logins(q->node))
+        return err_set(&q->err, ERR_BAD_CREDENTIALS, "Without a login, " ONLY_OPERATORS);
+    return err_set(&q->err, ERR_UNAUTHORIZED,
+                   "This node has no passwords, so " ONLY_OPERATORS
+                   ", on its own machine. %s, or set authenticator: PasswordAuthenticator and log "
+                   "in. With admin_login: never, anybody who reaches the port can manage the node",
+                   q->standing == PEER_REMOTE ? "Run nodetool there" : "Run nodetool with sudo");
+}
+
+/* An anonymous caller gets this far only if it needs no login. Unless it may only look, it has
+ * every permission. */
 static int co_fn check(admin_request *q, need n)
 {
+    if (access_only_looks(q) && n.kind != NEED_NOTHING)
+        return refuse_looker(q);
     if (!q->rq.user && n.kind != NEED_UNDECLARED)
         n.kind = NEED_NOTHING;
     int r = access_check(q->node->cql, &q->rq, &n, 1);
@@ -155,6 +194,22 @@ static need to_act_on(const admin_request *q, permission p, const char *mbean)
     return n;
 }
 
+/* No GET changes the node. */
+static need to_look(const admin_request *q)
+{
+    return !q->rq.user && strcmp(q->endpoint->method, "GET") == 0 ? (need){.kind = NEED_NOTHING}
+                                                                  : on_mbeans(MAY_SELECT);
+}
+
+/* admin_login: never does not open it. */
+static int co_fn check_secret(admin_request *q)
+{
+    if (!q->rq.user && q->standing != PEER_OPERATOR)
+        return err_set(&q->err, access_has_logins(q->node) ? ERR_BAD_CREDENTIALS : ERR_UNAUTHORIZED,
+                       "Without a superuser's login, " ONLY_OPERATORS ", on the node's machine");
+    return check(q, superuser("Only superusers can access the cluster's secret"));
+}
+
 int co_fn access_check_node(admin_request *q)
 {
     switch (q->endpoint->permission) {
@@ -162,6 +217,7 @@ int co_fn access_check_node(admin_request *q)
     case ADMIN_MONITOR:
         return check(q, (need){.kind = NEED_NOTHING});
     case ADMIN_READ:
+        return check(q, to_look(q));
     case ADMIN_READ_DATA:
         return check(q, on_mbeans(MAY_SELECT));
     case ADMIN_MODIFY:
@@ -176,6 +232,7 @@ int co_fn access_check_node(admin_request *q)
     case ADMIN_RESTORE:
         return check(q, to_act_on(q, MAY_EXECUTE, "restore"));
     case ADMIN_SECRET:
+        return check_secret(q);
     case ADMIN_UNDECLARED:
         break;
     }

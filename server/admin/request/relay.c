@@ -48,7 +48,9 @@ static void put_request(const call *c, buf *out)
     buf_vbytes(out, bytes_str(q->endpoint->method));
     buf_vbytes(out, bytes_str(q->endpoint->path));
     buf_vbytes(out, bytes_str(q->rq.client ? q->rq.client : ""));
-    buf_u8(out, request_is_local(q));
+    buf_u8(out, q->standing == PEER_OPERATOR     ? RELAY_OPERATOR
+                : q->standing == PEER_LOCAL_USER ? RELAY_LOCAL_USER
+                                                 : RELAY_REMOTE);
     buf_nullable(out, u ? bytes_str(user_name(u)) : BYTES_NULL);
     buf_svint(out, u ? user_created(u) : 0);
     buf_vint(out, q->n_params);

@@ -23,6 +23,9 @@ typedef enum relay_step {
     RELAY_ANSWER /* from the target */
 } relay_step;
 
+/* An anonymous caller's standing on the serving node, as it is sent. */
+enum { RELAY_REMOTE, RELAY_OPERATOR, RELAY_LOCAL_USER };
+
 typedef struct relay relay;
 /* Handles RELAY_CALL: starts the job, or notes whether its caller still waits. */
 typedef int relay_job_fn(relay *r, const char *peer, uint64_t ticket, bool caller_left,

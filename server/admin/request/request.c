@@ -2,7 +2,7 @@
 
 bool endpoint_is_relayed(const admin_endpoint *e)
 {
-    return strncmp(e->path, "/api/v1/", strlen("/api/v1/")) == 0;
+    return strncmp(e->path, "/api/v1/", strlen("/api/v1/")) == 0 && e->permission != ADMIN_SECRET;
 }
 
 bool endpoint_knows(const admin_endpoint *e, const char *param)
@@ -38,11 +38,6 @@ json_t *request_answer_list(admin_request *q, const char *name)
 {
     q->json = json_pack("{s:[]}", name);
     return json_object_get(q->json, name);
-}
-
-bool request_is_local(const admin_request *q)
-{
-    return q->connection ? stream_peer_is_local(q->connection->stream) : q->for_local_caller;
 }
 
 int request_check_awaited(admin_request *q)

@@ -56,6 +56,8 @@ typedef struct admin_connection {
     list link;
     uint8_t address_hash;
     bool secure, evicted;
+    bool has_standing; /* the kernel was asked for it */
+    peer_standing standing;
     bool busy; /* the node is processing its request; otherwise it waits for the peer */
     admin_request *request; /* being dispatched, or NULL */
 } admin_connection;
@@ -73,7 +75,7 @@ struct admin_request {
     const admin_endpoint *endpoint; /* NULL: there is none */
     request rq;                     /* the caller's address and role */
     const char *login_name;         /* as the caller gave it; NULL: no login was attempted */
-    bool for_local_caller;          /* if there is no connection: the caller was on this machine */
+    peer_standing standing;         /* of a caller without a login */
     bool running;                   /* its handler was called */
     int64_t awaited_until_us;       /* if it was relayed: when its caller counts as gone */
     unsigned n_params;
@@ -100,8 +102,6 @@ const schema *request_schema(admin_request *q);
 const ring *request_ring(admin_request *q);
 /* Makes the answer an object with one empty array, and returns the array. An error discards it. */
 json_t *request_answer_list(admin_request *q, const char *name);
-/* Whether the caller is on this node's machine. */
-bool request_is_local(const admin_request *q);
 /* ERR_CANCELLED if the caller has disconnected, ERR_OVERLOADED if the node is stopping. Long work
  * whose only result is the answer polls this. Operations that change the node run to their end. */
 int request_check_awaited(admin_request *q);
@@ -111,8 +111,12 @@ int co_fn request_await_start(admin_request *q);
 
 /* access.c */
 bool access_has_logins(const node *n);
-/* Logs the caller in, or finds that this caller needs no login for q->endpoint. */
+/* Logs the caller in, or finds that this caller needs no login for q->endpoint and sets its
+ * standing. */
 int co_fn access_authenticate(admin_request *q);
+/* Whether the caller has no login and does not run the node. It then sees the node's state, but no
+ * keys, rows or secrets, and changes nothing. */
+bool access_only_looks(const admin_request *q);
 /* For handlers that act with a role's permissions on data. With an authenticator, logs in a caller
  * that admin_login has let pass without a login. ERR_BAD_CREDENTIALS. */
 int co_fn access_require_role(admin_request *q);

@@ -20,7 +20,7 @@ typedef struct run {
     json_t *state;
     user *user; /* the caller; NULL: anonymous, or the run continues after this node's restart */
     char *client;
-    bool caller_is_local;
+    peer_standing standing;
 } run;
 
 static bool text_is(const json_t *object, const char *key, const char *text)
@@ -83,7 +83,7 @@ static int co_fn request_restart(const run *r, admin_request *q, const char *add
     q->endpoint = &restart;
     q->rq.user = r->user;
     q->rq.client = r->client;
-    q->for_local_caller = r->caller_is_local;
+    q->standing = r->standing;
     return relay_call(q, address);
 }
 
@@ -289,7 +289,7 @@ int co_fn admin_restart_cluster(admin_request *q)
                                "pause_s", (int)pause_s, "waiting_for", "error", "nodes", nodes);
     started->user = q->rq.user ? user_ref(q->rq.user) : NULL;
     started->client = xstrdup(q->rq.client);
-    started->caller_is_local = request_is_local(q);
+    started->standing = q->standing;
     start_run(started);
     return admin_cluster_restart_status(q);
 }

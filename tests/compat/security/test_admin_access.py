@@ -1,7 +1,6 @@
 """Logins and permissions on the management port."""
 import concurrent.futures
 import contextlib
-import http.client
 import os
 import pathlib
 import pty
@@ -165,15 +164,6 @@ def test_a_flood_of_wrong_passwords_locks_no_caller_out(make_node):
         assert node.stop() == 0
 
 
-@pytest.mark.parametrize('config, expected', [('', 401), ('admin_trust_all_loopback: true\n', 200)])
-def test_callers_behind_a_sidecar_must_log_in(make_node, config, expected):
-    node = make_node(config=PERMISSIONS + config)
-    with contextlib.closing(http.client.HTTPConnection(node.host, node.admin_port, 30, ('127.0.0.6', 0))) as connection:
-        connection.request(*VERSION.split())
-        assert connection.getresponse().status == expected
-    assert ask(node, VERSION).status == 200
-
-
 def test_browsers(locked):
     root = ('root', 'a')
     assert ask(locked, VERSION, root, {'Host': 'db1.example.org'}).status == 200
@@ -241,7 +231,7 @@ def status_from(machine, source, node, request, headers=None):
 
 
 def test_other_machines_log_in(machines):  # noqa: F811
-    node = Node(require_program(), config=PERMISSIONS + 'admin_address: 192.0.2.1\n')
+    node = Node(require_program(), config=PERMISSIONS + 'admin_address: 192.0.2.1\ninitial_superuser_password: cassandra\n')
     command = node.command()
     node.command, node.host = lambda: machines.here + command, '192.0.2.1'
     try:

@@ -253,7 +253,8 @@ void findings_add(const findings *f, const finding *x)
 {
     const symptom *s = x->worst;
     const table *t = schema_table_by_id(f->schema, &s->table);
-    bool has_key = t && !f->is_stored && s->kind <= SYMPTOM_CONTENTION && (s->key.n || !s->key.p);
+    bool has_key = t && !f->is_stored && !access_only_looks(f->q) &&
+                   s->kind <= SYMPTOM_CONTENTION && (s->key.n || !s->key.p);
     const char *key = has_key ? shown_key_text(f->q->node, &f->q->rq, f->schema, t, s->key) : NULL;
     wording w = {&f->q->arena, s};
     w.table = t ? arena_printf(w.a, "%s.%s", t->keyspace, t->name) : "";
