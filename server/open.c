@@ -447,7 +447,7 @@ int co_fn node_join(node *n, err_info *err)
     if (r == 0)
         denylist_start(n->coordinator);
     if (r == 0 && node_requires_login(n))
-        cql_start_logins(n->cql, n->home);
+        logins_start(n);
     if (r == 0 && n->config->start_native_transport)
         r = node_listen_native(n, err);
     if (r == 0 && n->config->start_rpc)

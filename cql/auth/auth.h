@@ -21,6 +21,8 @@
 #include "runtime/background.h"
 #include "runtime/token_bucket.h"
 
+#define DEFAULT_PASSWORD "cassandra"
+
 /* How long a request waits for system_auth when it can fall back on the cache. */
 enum { AUTH_PATIENCE_US = 500000 };
 
@@ -52,6 +54,16 @@ typedef struct level_cache { /* level_cache.c */
     atomic_uint reads;
 } level_cache;
 
+enum { REVOKED_LOGINS = 256 };
+typedef struct session_table { /* sessions.c */
+    list all;                  /* those that are not revoked */
+    map by_key;
+    password_digest revoked[REVOKED_LOGINS]; /* a ring of the last names and passwords */
+    size_t n_revoked;
+    void co_fn (*close_revoked)(void *arg);
+    void *arg;
+} session_table;
+
 typedef struct auth {
     auth_params params;
     _Atomic bool has_written_roles;
@@ -60,7 +72,7 @@ typedef struct auth {
     atomic_uint refreshes;
     hash_queue hashing;
     _Atomic int64_t throttled_until_us[HASH_BUCKETS]; /* by hash_ticket.name; login.c */
-    background default_role; /* worker 0; its env is NULL until cql_start_logins */
+    background tasks; /* worker 0; its env is NULL until cql_start_logins */
 
     pthread_mutex_t lock; /* guards the following members */
     map users;            /* by name: the newest role of that name that has logged in */
@@ -69,6 +81,7 @@ typedef struct auth {
     bool has_secret;
     password_digest secret;
     login_log failures;
+    session_table sessions;
     struct {
         password_hash hash; /* of the default role, when it was last checked */
         bool matches;
@@ -250,10 +263,13 @@ typedef struct external_role {
 int co_fn external_find_role(cql *q, request *rq, const login_attempt *attempt, external_role *ret);
 /* Turns the error of a read of system_auth into ERR_ROLES_UNREADABLE. */
 int login_cannot_authenticate(request *rq);
+/* A digest of two byte strings, with a key that only this process has. */
+password_digest auth_digest(auth *a, env *e, bytes first, bytes second);
 /* The place in the hash queue of rq->client, acting as `name`. */
 hash_ticket auth_ticket(auth *a, const request *rq, bytes name);
 /* Waits for a turn and hashes a new password. */
-int co_fn auth_make_hash(auth *a, const request *rq, bytes password, password_hash *ret);
+int co_fn auth_make_hash(auth *a, const request *rq, bytes password, password_reach reach,
+                         password_hash *ret);
 /* A name that a client sent, escaped and cut for a message. */
 const char *login_name_text(bytes name, arena *a);
 /* After a statement has changed a role: if it is the default role, updates all its copies. */

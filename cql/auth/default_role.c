@@ -11,8 +11,6 @@
 #include "cql/auth/auth.h"
 #include "model/read/repair.h"
 
-#define DEFAULT_PASSWORD "cassandra"
-
 enum { POLL_US = 1000000, STOP_POLL_US = 1000 };
 
 /* ---- its password ---- */
@@ -63,7 +61,8 @@ static int co_fn create(cql *q, request *rq)
     const bytes key = BYTES_LIT(DEFAULT_ROLE);
     const bytes password = bytes_str(configured ? configured : DEFAULT_PASSWORD);
     password_hash hash;
-    int r = auth_make_hash(q->auth, rq, password, &hash);
+    int r = auth_make_hash(q->auth, rq, password,
+                           configured ? PASSWORD_ANYWHERE : PASSWORD_LOCAL_ONLY, &hash);
     if (r < 0)
         return r;
     note_default_password(q->auth, &hash, bytes_eq_str(password, DEFAULT_PASSWORD));
@@ -202,14 +201,14 @@ static void co_fn keep_once(void *arg)
 static void co_fn keep(void *arg)
 {
     keeper k = *(keeper *)arg;
-    while (background_sleep(&k.q->auth->default_role, env_period_end(k.env, POLL_US)))
+    while (background_sleep(&k.q->auth->tasks, env_period_end(k.env, POLL_US)))
         keep_once(&k);
 }
 
 void co_fn cql_start_logins(cql *q, env *e)
 {
     keeper k = {.q = q, .env = e};
-    background *tasks = &q->auth->default_role;
+    background *tasks = &q->auth->tasks;
     background_init(tasks, e);
     background_run(tasks, keep_once, &k);
     background_spawn(tasks, keep, &k);
@@ -218,8 +217,8 @@ void co_fn cql_start_logins(cql *q, env *e)
 void co_fn cql_stop_logins(cql *q, env *e)
 {
     auth *a = q->auth;
-    if (a->default_role.env)
-        background_stop(&a->default_role);
+    if (a->tasks.env)
+        background_stop(&a->tasks);
     while (a->refreshes)
         env_sleep_us(e, STOP_POLL_US);
 }

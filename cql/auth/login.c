@@ -1,11 +1,13 @@
 /* Checks names and passwords. */
+#include "coordinator/recovery/cleanup.h"
 #include "cql/auth/users.h"
+#include "runtime/peers.h"
 
 enum { THROTTLE_US = 10000000 };
 
 /* ---- bcrypt, in turns ---- */
 
-static password_digest digest_of(auth *a, env *e, bytes first, bytes second)
+password_digest auth_digest(auth *a, env *e, bytes first, bytes second)
 {
     pthread_mutex_lock(&a->lock);
     for (size_t i = 0; i < sizeof a->secret.b && !a->has_secret; i++)
@@ -17,7 +19,7 @@ static password_digest digest_of(auth *a, env *e, bytes first, bytes second)
 
 static unsigned bucket_of(auth *a, env *e, bytes address, bytes name)
 {
-    const password_digest d = digest_of(a, e, address, name);
+    const password_digest d = auth_digest(a, e, address, name);
     return get_be32(d.b) % HASH_BUCKETS;
 }
 
@@ -29,12 +31,13 @@ hash_ticket auth_ticket(auth *a, const request *rq, bytes name)
                          .name = bucket_of(a, rq->env, address, name)};
 }
 
-int co_fn auth_make_hash(auth *a, const request *rq, bytes password, password_hash *ret)
+int co_fn auth_make_hash(auth *a, const request *rq, bytes password, password_reach reach,
+                         password_hash *ret)
 {
     int r = hash_queue_enter(&a->hashing, rq, auth_ticket(a, rq, bytes_str(user_name(rq->user))));
     if (r < 0)
         return r;
-    r = password_make_hash(rq, password, a->params.bcrypt_cost, ret);
+    r = password_make_hash(rq, password, a->params.bcrypt_cost, reach, ret);
     hash_queue_leave(&a->hashing);
     return r;
 }
@@ -47,13 +50,15 @@ typedef struct login {
     const login_attempt *attempt;
     cached_login now; /* the credentials to check against, and the digest of the given password */
     external_role external;
+    bool
+        is_out_of_reach; /* the role's password works only on this machine, and the client is not */
 } login;
 
 static void use_credentials(login *l, const credentials *c)
 {
     l->now.of = *c;
     l->now.digest =
-        digest_of(l->q->auth, l->rq->env, bytes_str(c->hash.text), l->attempt->password);
+        auth_digest(l->q->auth, l->rq->env, bytes_str(c->hash.text), l->attempt->password);
 }
 
 static bool was_verified(const login *l)
@@ -106,11 +111,24 @@ static int co_fn find_credentials(login *l)
     return 0;
 }
 
+static bool is_remote(const login *l)
+{
+    return l->attempt->stream && !stream_peer_is_local(l->attempt->stream);
+}
+
+/* The advice depends only on what the client has sent, so it does not tell a guesser whether the
+ * default password is still in use. */
 static int wrong_password(const login *l)
 {
+    const bool is_default = bytes_eq_str(l->attempt->name, DEFAULT_ROLE) &&
+                            bytes_eq_str(l->attempt->password, DEFAULT_PASSWORD);
     return err_set(l->rq->err, ERR_BAD_CREDENTIALS,
-                   "Provided username %s and/or password are incorrect",
-                   login_name_text(l->attempt->name, l->rq->arena));
+                   "Provided username %s and/or password are incorrect%s",
+                   login_name_text(l->attempt->name, l->rq->arena),
+                   is_default && is_remote(l)
+                       ? ". The default password of a new cluster works only on a node's own "
+                         "machine. Log in there, and set a password with ALTER ROLE"
+                       : "");
 }
 
 /* During a turn of the hash queue. An unknown name takes as long as a known one. */
@@ -178,14 +196,21 @@ static void log_failure(const login *l)
                 "Its salted_hash is not a bcrypt hash with a cost of at most %u "
                 "(auth_max_bcrypt_cost)",
                 l->q->auth->params.max_bcrypt_cost);
+    else if (l->is_out_of_reach)
+        err_set(&why, ERR_BAD_CREDENTIALS,
+                "It has the default password, which works only on a node's own machine. Log in "
+                "there, and set a password with ALTER ROLE");
     else if (l->external.refusal)
         err_set(&why, ERR_BAD_CREDENTIALS, "%s", l->external.refusal);
     cql_log_failed_login(l->q, &own, l->attempt->name);
 }
 
-static int co_fn enter_by_password(const login *l, user **ret)
+static int co_fn enter_by_password(login *l, user **ret)
 {
     const bytes name = l->attempt->name;
+    l->is_out_of_reach = password_reach_of(&l->now.of.hash) == PASSWORD_LOCAL_ONLY && is_remote(l);
+    if (l->is_out_of_reach) /* it gets the error and the delay of an unknown name */
+        use_credentials(l, &(credentials){0});
     int r = check_password(l);
     if (r < 0)
         return r;

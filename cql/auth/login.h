@@ -14,7 +14,8 @@ typedef struct user user;
 
 typedef struct login_attempt {
     bytes name, password;
-    stream *stream; /* the attempt is dropped from the queue if this ends; may be NULL */
+    /* The attempt is dropped from the queue if this ends. NULL counts as a local client. */
+    stream *stream;
     /* The connection's failed logins so far. Attempts with fewer are served first. */
     unsigned failures;
 } login_attempt;

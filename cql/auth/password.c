@@ -35,19 +35,34 @@ static void run_bcrypt(void *arg)
     free(data);
 }
 
-/* setting NULL: with a new salt. */
-static password_hash co_fn bcrypt(env *e, bytes password, const char *setting, unsigned cost)
+/* The salt of a PASSWORD_LOCAL_ONLY begins with this text. A random one does not, at 1 in 2^54. */
+static const char LOCAL_ONLY[] = "LocalOnly";
+enum { SALT_AT = sizeof "$2a$10$" - 1 };
+
+password_reach password_reach_of(const password_hash *hash)
 {
-    char fresh[CRYPT_GENSALT_OUTPUT_SIZE];
-    if (!setting) {
-        const uint64_t salt[SALT_BYTES / sizeof(uint64_t)] = {env_random(e), env_random(e)};
-        setting =
-            crypt_gensalt_rn("$2a$", cost, (const char *)salt, SALT_BYTES, fresh, sizeof fresh);
-    }
+    return *hash->text && strncmp(hash->text + SALT_AT, LOCAL_ONLY, strlen(LOCAL_ONLY)) == 0
+               ? PASSWORD_LOCAL_ONLY
+               : PASSWORD_ANYWHERE;
+}
+
+static password_hash co_fn bcrypt(env *e, bytes password, const char *setting)
+{
     hashing h = {.password = password, .setting = setting};
-    if (setting)
-        env_offload(e, POOL_LOGINS, run_bcrypt, &h);
+    env_offload(e, POOL_LOGINS, run_bcrypt, &h);
     return h.hash;
+}
+
+static password_hash co_fn bcrypt_with_new_salt(env *e, bytes password, unsigned cost,
+                                                password_reach reach)
+{
+    char setting[CRYPT_GENSALT_OUTPUT_SIZE];
+    const uint64_t salt[SALT_BYTES / sizeof(uint64_t)] = {env_random(e), env_random(e)};
+    if (!crypt_gensalt_rn("$2a$", cost, (const char *)salt, SALT_BYTES, setting, sizeof setting))
+        return (password_hash){0};
+    if (reach == PASSWORD_LOCAL_ONLY)
+        memcpy(setting + SALT_AT, LOCAL_ONLY, sizeof LOCAL_ONLY - 1);
+    return bcrypt(e, password, setting);
 }
 
 /* libcrypt would ignore all that follows it. */
@@ -56,17 +71,20 @@ static bool has_zero_byte(bytes password)
     return password.n && memchr(password.p, 0, password.n);
 }
 
-int co_fn password_make_hash(const request *rq, bytes password, unsigned cost, password_hash *ret)
+int co_fn password_make_hash(const request *rq, bytes password, unsigned cost, password_reach reach,
+                             password_hash *ret)
 {
     if (has_zero_byte(password))
         return err_set(rq->err, ERR_INVALID, "A password cannot contain a zero byte");
-    *ret = bcrypt(rq->env, password, NULL, cost);
+    *ret = bcrypt_with_new_salt(rq->env, password, cost, reach);
     return *ret->text ? 0 : err_set(rq->err, ERR_SERVER, "libcrypt failed to hash the password");
 }
 
 bool co_fn password_matches(env *e, const password_hash *hash, bytes password, unsigned cost)
 {
-    const password_hash given = bcrypt(e, password, *hash->text ? hash->text : NULL, cost);
+    const password_hash given = *hash->text
+                                    ? bcrypt(e, password, hash->text)
+                                    : bcrypt_with_new_salt(e, password, cost, PASSWORD_ANYWHERE);
     return *hash->text && memeql_sec(given.text, hash->text, strlen(hash->text) + 1) &&
            !has_zero_byte(password);
 }

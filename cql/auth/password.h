@@ -15,8 +15,14 @@ typedef struct password_hash {
     char text[PASSWORD_HASH_CHARS_MAX + 1]; /* "": none */
 } password_hash;
 
+/* Where a password works. Its hash records that, so the limit is kept by a backup or a copy of the
+ * hash, and ends with the next password. */
+typedef enum password_reach { PASSWORD_ANYWHERE, PASSWORD_LOCAL_ONLY } password_reach;
+password_reach password_reach_of(const password_hash *hash);
+
 /* ERR_INVALID: the password contains a zero byte. ERR_SERVER: libcrypt failed. */
-int co_fn password_make_hash(const request *rq, bytes password, unsigned cost, password_hash *ret);
+int co_fn password_make_hash(const request *rq, bytes password, unsigned cost, password_reach reach,
+                             password_hash *ret);
 /* If the hash is empty, returns false after doing as much work as a hash of `cost` takes. */
 bool co_fn password_matches(env *e, const password_hash *hash, bytes password, unsigned cost);
 

@@ -34,12 +34,10 @@ static const char *local_datacenter(cql *q, const request *rq)
     return name;
 }
 
-/* As in Cassandra, a role that cannot log in has access to no data center. */
 static int co_fn read_access(cql *q, const request *rq, rights *r)
 {
     datacenters allowed = {0};
-    r->barred = !r->roles.n || !r->roles.at[0].login;
-    if (r->barred || r->superuser)
+    if (!r->roles.n || r->superuser)
         return 0;
     int e = role_read_datacenters(q, rq, r->roles.at[0].name, &allowed);
     const char *local = local_datacenter(q, rq);
@@ -63,8 +61,6 @@ static int co_fn read_identity(cql *q, const request *rq, rights *r)
         r->granted = (map){0};
         r->roles.n = 0;
         r->superuser = false;
-        r->barred = q->auth->params.datacenters;
-        r->is_superseded = stored.exists;
     }
     return 0;
 }
@@ -209,8 +205,6 @@ int co_fn auth_learn(cql *q, request *rq)
         r = cidr_check(q->auth, rq, &known(rq)->now->cidr, false);
     if (r < 0 || !known(rq)->now->barred)
         return r;
-    if (known(rq)->now->is_superseded)
-        return user_refuse_dropped(rq);
     return err_set(rq->err, ERR_UNAUTHORIZED, "You do not have access to this datacenter (%s)",
                    local_datacenter(q, rq));
 }

@@ -102,7 +102,7 @@ static int co_fn prepare_write(exec *x, const ast_role *ast, bool expected, byte
     int r = credentials_read(x->q, &x->rq, ast->name, ret_old);
     if (r < 0 || ret_old->exists != expected || !ast->password.p || ast->hashed)
         return r;
-    r = auth_make_hash(x->q->auth, &x->rq, ast->password, &made);
+    r = auth_make_hash(x->q->auth, &x->rq, ast->password, PASSWORD_ANYWHERE, &made);
     if (r < 0)
         return r;
     *ret_hash = arena_copy(x->rq.arena, bytes_str(made.text));

@@ -194,7 +194,6 @@ void users_note_dropped(auth *a, env *e, const char *name)
         u->login = (cached_login){0};
         rights_unref(u->latest);
         u->latest = rights_new(a, e);
-        u->latest->barred = a->params.datacenters;
     }
     pthread_mutex_unlock(&a->lock);
 }
@@ -249,6 +248,7 @@ auth *auth_new(void)
     pthread_mutex_init(&a->lock, NULL);
     list_init(&a->used_users);
     list_init(&a->idle_users);
+    list_init(&a->sessions.all);
     arena_init_shared(&a->cidr.mem, 256);
     hash_queue_init(&a->hashing);
     set_params(a, &(auth_params){.read = CL_LOCAL_QUORUM, .write = CL_EACH_QUORUM});
@@ -262,6 +262,7 @@ auth *auth_free(auth *a)
     for (list *l; (l = list_pop(&a->used_users));)
         user_free(container_of(l, user, link));
     map_done(&a->users);
+    map_done(&a->sessions.by_key);
     level_cache_done(a);
     map_done(&a->cidr.counts);
     arena_done(&a->cidr.mem);

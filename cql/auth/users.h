@@ -13,8 +13,7 @@ typedef struct rights {
     atomic_uint refs;
     arena mem;
     bool superuser;
-    bool barred;        /* from this data center */
-    bool is_superseded; /* the role was dropped, and another one now has its name */
+    bool barred; /* from this data center */
     cidr_rule cidr;
     role_level level;
     roles roles; /* none: the role was dropped */

@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "base/must.h"
+#include "runtime/memory_line.h"
 #include "runtime/tls.h"
 #include "server/identity/services.h"
 
@@ -83,8 +84,7 @@ bool connection_needs_password(const node *n, const connection *c, arena *a)
 static void close_undecided(connection *c)
 {
     c->login_undecided = true;
-    c->closing = true;
-    stream_shut(c->stream);
+    connection_shut(c);
 }
 
 int co_fn connection_login(node *n, connection *c, request *rq, bytes name, bytes password)
@@ -107,9 +107,36 @@ int co_fn connection_login(node *n, connection *c, request *rq, bytes name, byte
     if (r == ERR_UNAVAILABLE)
         close_undecided(c);
     c->failed_logins = r < 0 ? c->failed_logins + 1 : 0;
+    if (identity.p)
+        name = identity, password = BYTES_EMPTY;
+    c->login_revoked = r == ERR_BAD_CREDENTIALS && cql_has_revoked(n->cql, rq->env, name, password);
     if (r < 0)
         return r;
-    user_unref(c->user);
+    connection_log_out(c);
     c->user = rq->user = logged_in;
+    c->session = cql_join_session(n->cql, rq, name, password);
     return 0;
+}
+
+static void close_revoked_here(worker *w, void *arg)
+{
+    (void)arg;
+    for (list *l = w->connections.next; l != &w->connections; l = l->next) {
+        connection *c = container_of(l, connection, link);
+        if (c->session && session_is_revoked(c->session))
+            connection_shut(c);
+    }
+}
+
+static void co_fn close_revoked(void *arg)
+{
+    node *n = arg;
+    workers_visit(n, close_revoked_here, NULL);
+    memory_line_wake(n->home); /* wakes the requests that wait for a token */
+}
+
+void co_fn logins_start(node *n)
+{
+    cql_start_logins(n->cql, n->home);
+    cql_watch_sessions(n->cql, close_revoked, n);
 }

@@ -6,6 +6,8 @@
 #include "server/core/node.h"
 
 auth_params logins_configured(const config *c, unsigned workers);
+/* Worker 0: cql_start_logins. From then on, the connections of a revoked login are closed. */
+void co_fn logins_start(node *n);
 
 /* The identity in the peer's certificate. It is empty if the certificate has none, and null if
  * there is no certificate that the authenticator would use. */

@@ -16,8 +16,21 @@ void worker_add(worker *w, connection *c, stream *s, client_port port)
 void worker_remove(worker *w, connection *c)
 {
     list_remove(&c->link);
-    c->user = user_unref(c->user);
+    connection_log_out(c);
     tally_add(&w->stats.connections, -1);
+}
+
+void connection_shut(connection *c)
+{
+    if (!c->closing)
+        stream_shut(c->stream);
+    c->closing = true;
+}
+
+void connection_log_out(connection *c)
+{
+    c->session = session_leave(c->session);
+    c->user = user_unref(c->user);
 }
 
 typedef struct visit {

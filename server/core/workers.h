@@ -5,7 +5,7 @@
 #pragma once
 #include "base/list.h"
 #include "base/tally.h"
-#include "cql/auth/login.h"
+#include "cql/auth/sessions.h"
 #include "cql/cql.h"
 #include "runtime/env.h"
 #include "server/core/client_errors.h"
@@ -34,9 +34,11 @@ typedef struct connection {
     atomic_bool closing;    /* takes no more requests */
     bool native;            /* this struct is the `base` of a native_connection */
     user *user;             /* NULL: not logged in */
+    login_session *session; /* of that login */
     unsigned failed_logins; /* since the last successful one */
     bool logging_in;
     bool login_undecided; /* an identity service is down, so it closes without an answer */
+    bool login_revoked;   /* its failed login is one whose connections the node has closed */
     /* For connections that carry requests (client_io.h). */
     bool requires_login;
     bool watched; /* a coroutine monitors its unsent responses */
@@ -91,6 +93,9 @@ typedef struct worker {
 /* A front end registers each connection while it is open, so that a stop can close it. */
 void worker_add(worker *w, connection *c, stream *s, client_port port);
 void worker_remove(worker *w, connection *c);
+/* Closes the connection once its running requests are answered. */
+void connection_shut(connection *c);
+void connection_log_out(connection *c);
 
 /* Calls fn on each worker's own thread, one after the other, and waits. From any worker. */
 void co_fn workers_visit(node *n, void (*fn)(worker *w, void *arg), void *arg);

@@ -11,6 +11,13 @@ void co_fn native_request_login(native_call *r)
     native_end(stream_output(r->c->stream), at);
 }
 
+/* The Python driver never reconnects to a node that has refused its login, so an application would
+ * stay out after its role was restored. It does retry after a protocol error. */
+static bool would_give_up(const native_connection *c)
+{
+    return c->base.login_revoked && memmem(c->startup.p, c->startup.n, "Python", strlen("Python"));
+}
+
 int co_fn native_handle_login(native_call *r)
 {
     native_connection *c = r->c;
@@ -25,6 +32,8 @@ int co_fn native_handle_login(native_call *r)
         e = connection_login(c->worker->node, &c->base, r->rq, name, password);
     else
         cql_log_failed_login(c->worker->node->cql, r->rq, BYTES_EMPTY);
+    if (e == ERR_BAD_CREDENTIALS && would_give_up(c))
+        e = r->rq->err->code = ERR_PROTOCOL;
     if (e < 0)
         return e;
     c->ready = true;

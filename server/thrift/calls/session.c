@@ -34,7 +34,8 @@ static int co_fn log_in(thrift_context *x)
     if (access_check(x->node->cql, &x->rq, &(need){.kind = NEED_LOGIN}, 1) == 0)
         return 0;
     /* The network authorizer keeps the role out of this data center. */
-    c->user = x->rq.user = user_unref(c->user);
+    connection_log_out(c);
+    x->rq.user = NULL;
     cql_log_failed_login(x->node->cql, &x->rq, name);
     return ERR_BAD_CREDENTIALS;
 }

@@ -165,7 +165,7 @@ def test_prepared_statements_and_batches_are_held_against_permissions_too(users)
     session.execute(insert, (1,))
     session.execute(batch)
     cassandra.execute('DROP ROLE otto')
-    with pytest.raises(Unauthorized):
+    with pytest.raises((Unauthorized, NoHostAvailable)):  # until its connections are closed, and after
         session.execute(insert, (2,))
     assert not list(cassandra.execute("SELECT * FROM system_auth.role_permissions WHERE role = 'otto'"))
 

@@ -163,6 +163,16 @@ def test_identity_statements(node, admin):
             Client(node, certificate='shop')
 
 
+def test_dropping_an_identity_closes_only_its_connections(node, admin):
+    admin.execute("ADD IDENTITY 'spiffe://example.org/shop' TO ROLE 'shop'")
+    admin.execute("ADD IDENTITY 'spiffe://example.org/stranger' TO ROLE 'shop'")
+    dropped, *kept = Client(node, certificate='stranger'), Client(node, certificate='shop'), Client(node)
+    admin.execute("DROP IDENTITY 'spiffe://example.org/stranger'")
+    assert dropped.closed()
+    for client in kept:
+        client.execute(QUERY)
+
+
 def test_identities_of_superusers(node, admin):
     for statement in ('GRANT CREATE, DROP ON ALL ROLES TO shop', 'CREATE ROLE heir', 'GRANT cassandra TO heir',
                       "ADD IDENTITY 'a' TO ROLE 'heir'"):

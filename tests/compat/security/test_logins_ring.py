@@ -115,12 +115,12 @@ def test_a_role_created_again_through_another_node(two):
     with RoleClient(west, 'again', 'a') as old:
         east_admin.execute('DROP ROLE again')
         east_admin.execute("CREATE ROLE again WITH LOGIN = true AND SUPERUSER = true AND PASSWORD = 'a'")
-        assert 'was dropped' in old.refusal("ALTER ROLE again WITH PASSWORD = 'mine'")
+        assert old.is_shut_out("ALTER ROLE again WITH PASSWORD = 'mine'")
         with RoleClient(west, 'again', 'a') as new:
             for _ in range(2):
-                assert old.refusal(SECRETS) and not new.refusal(SECRETS)
+                assert old.is_shut_out(SECRETS) and not new.refusal(SECRETS)
                 expire_rights(west_admin)
-            assert old.refusal(SECRETS) == 'Role again was dropped after this connection logged in; log in again'
+            assert old.closed() and not new.refusal(SECRETS)
 
 
 def test_a_creator_has_its_permissions_on_every_node(two):
@@ -175,9 +175,8 @@ def test_the_network_authorizer(two):
         west_admin.execute('ALTER ROLE near WITH ACCESS TO ALL DATACENTERS')
         assert not far.refusal(LOCAL) and datacenters('near') == 'ALL'
         west_admin.execute('ALTER ROLE near WITH LOGIN = false')
-        assert NO_ACCESS in far.refusal(LOCAL) and datacenters('near') == 'n/a'
+        assert far.closed() and close.closed() and datacenters('near') == 'n/a'
         admin.execute('DROP ROLE near')
-        assert NO_ACCESS in close.refusal(LOCAL)
     assert not rows(admin, "SELECT role FROM system_auth.network_permissions WHERE role = 'roles/near'")
 
 
@@ -188,7 +187,7 @@ def test_cached_logins_outlive_system_auth(two):
         admin.execute(f'GRANT SELECT ON system_views.clients TO {name}')
     admin.execute('GRANT SELECT ON ALL MBEANS TO cached')
     assert login(west, 'cached', 'a') is None and login(west, 'changed', 'a') is None
-    with RoleClient(west, 'dropped', 'a') as dropped:
+    with RoleClient(west, 'dropped', 'a') as dropped, RoleClient(west, 'cached', 'a') as kept:
         admin.execute("ALTER ROLE changed WITH PASSWORD = 'b'")
         admin.execute('DROP ROLE dropped')
         assert ask(west, 'POST /api/v1/timeout/set?type=read&ms=2000').status == 200
@@ -196,7 +195,7 @@ def test_cached_logins_outlive_system_auth(two):
         assert login(west, 'cached', 'a') is None
         east.kill()
         eventually(lambda: 'Cannot achieve' in login(west, 'stranger', 'a')[1])
-        assert dropped.refusal(SECRETS)
+        assert dropped.is_shut_out(SECRETS) and not kept.refusal(SECRETS)
     for _ in range(8):  # on every worker
         with RoleClient(west, 'cached', 'a') as client:
             assert not client.refusal(SECRETS) and client.refusal('SELECT * FROM system_auth.roles')

@@ -203,8 +203,8 @@ def test_a_dropped_role_does_not_act_as_a_new_role_of_its_name(node, admin, role
     admin.execute('DROP ROLE again')
     role('again')
     with thrift_as(node, 'again', 'system') as c:
-        assert old.refusal(f'SELECT * FROM system_traces.events WHERE session_id = {uuid.UUID(bytes=c.trace_next_query())}')
-    assert old.refusal("ALTER ROLE again WITH PASSWORD = 'b'")
+        assert old.is_shut_out(f'SELECT * FROM system_traces.events WHERE session_id = {uuid.UUID(bytes=c.trace_next_query())}')
+    assert old.is_shut_out("ALTER ROLE again WITH PASSWORD = 'b'")
 
 
 # ---- grants follow their resources ----

@@ -120,6 +120,6 @@ def test_a_dropped_role_loses_its_connections_rights(node, admin):
         for change in lambda: admin.execute('DROP ROLE gone'), lambda: admin.create_login('gone'):
             change()
             for statement in READ, WRITE, 'DROP TABLE shop.t':
-                assert gone.refusal(statement) == 'Role gone was dropped after this connection logged in; log in again'
+                assert gone.is_shut_out(statement)
     with RoleClient(node, 'gone') as new:
         new.execute(READ)

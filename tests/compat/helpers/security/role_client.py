@@ -56,6 +56,15 @@ class RoleClient(wire.Connection):
             return why.text
         return ''
 
+    def is_shut_out(self, text: str) -> bool:
+        """Whether the statement is unauthorized, or the node has closed the connection."""
+        try:
+            self.send(wire.query(text))
+        except ConnectionError:
+            return True
+        answer = self.answer()
+        return answer is None or (answer[0] == wire.ERROR and struct.unpack_from('>I', answer[2])[0] == UNAUTHORIZED)
+
     def create_login(self, role: str) -> None:
         """A role whose password is PASSWORD."""
         self.execute(f"CREATE ROLE {role} WITH LOGIN = true AND HASHED PASSWORD = '{CHEAP_HASH}'")
