@@ -6,6 +6,7 @@ import pytest
 
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
 from browser import log_in
+from callers import needs_root
 from conftest import Node, require_program
 from admin_roles import as_superuser, create_role
 from waiting import eventually
@@ -62,6 +63,24 @@ def test_a_local_visitor_may_log_in(browser, make_node):
     page.getByRole('button', name='Log in').click()
     log_in(page, *ROOT_LOGIN)
     page.getByRole('button', name='Log out').waitFor()
+
+
+@needs_root
+def test_a_visitor_who_may_only_look(browser):
+    """In this user namespace, the node cannot tell its own user from the others."""
+    node = Node(require_program())
+    command = node.command()
+    node.command = lambda: ['unshare', '--map-user=65534', *command]
+    try:
+        page = browser.open(node.start(), 'nodes/127.0.0.1')
+        page.locator('header').getByText('View only').waitFor()
+        page.getByRole('button', name='Stop').click()
+        page.getByRole('dialog').getByText('admin_login: never').waitFor()
+        page.keyboard.press('Escape')
+        page.getByRole('link', name='Console').click()
+        page.getByText('This node has no passwords').waitFor()
+    finally:
+        node.remove()
 
 
 def test_an_answer_may_arrive_after_the_login_form_has_opened(browser, make_node):
