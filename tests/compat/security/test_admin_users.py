@@ -89,13 +89,13 @@ def test_a_closed_socket_does_not_pass_for_roots(make_node, tmp_path):
     assert OPERATORS in entry and not ask(node, 'GET /api/v1/hints').json['paused']
 
 
-@pytest.mark.parametrize('address', ['::1', '::'])
+@pytest.mark.parametrize('address, dialed', [('::1', '::1'), ('127.0.0.1', '::ffff:127.0.0.1')])
 @needs_root
-def test_ipv6_and_mapped_addresses(address):
+def test_ipv6_and_mapped_addresses(address, dialed):
     node = Node(require_program(), config=f'admin_address: {json.dumps(address)}\n')
     try:
         node.launch()
-        node.host = '::1' if address == '::1' else '127.0.0.1'
+        node.host = dialed
         eventually(lambda: node.answers(node.admin_port))
         eventually(lambda: ask(node, FLUSH).status == 200)
         assert [ask_as(STRANGER, node, r).status for r in (VERSION, FLUSH)] == [200, 403]

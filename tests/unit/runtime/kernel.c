@@ -4,7 +4,9 @@
 #include <netinet/in.h>
 #include <stdatomic.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
+#include "runtime/peers.h"
 #include "runtime/uv/worker.h"
 #include "tests/unit/runtime/kernel.h"
 #include "tests/unit/runtime/sockets.h"
@@ -226,7 +228,32 @@ static void pipelined_input_keeps_long_slices(env *e, const char *dir)
     listener_close(l);
 }
 
+/* The owner of a connection that waits to be accepted is that of the listener. */
+static void outgoing_connections_know_their_peer(env *e, const char *dir)
+{
+    static const char *const addresses[] = {"127.0.0.2", "::1"};
+    (void)dir;
+    for (size_t i = 0; i < ARRAY_LEN(addresses); i++) {
+        struct sockaddr_storage a;
+        stream *s;
+        const int n = address_parse(addresses[i], 0, &a, NULL);
+        const int listening = socket(a.ss_family, SOCK_STREAM, 0);
+        check(bind(listening, (struct sockaddr *)&a, (socklen_t)n) == 0 &&
+              listen(listening, 1) == 0);
+        check(env_connect(e, addresses[i], address_bound_port(listening), NO_DEADLINE, &s, NULL) ==
+              0);
+        check(stream_peer_standing(s) == PEER_OPERATOR);
+        const int accepted = accept(listening, NULL, NULL);
+        check(stream_peer_standing(s) == PEER_OPERATOR);
+        close(accepted);
+        check(stream_peer_standing(s) == PEER_LOCAL_USER);
+        stream_close(s);
+        close(listening);
+    }
+}
+
 const suite_case kernel_cases[] = {
+    {"outgoing_connections_know_their_peer", outgoing_connections_know_their_peer},
     {"accept_goes_on", accept_goes_on},
     {"read_of_unknown_length", read_of_unknown_length},
     {"prefetching_needs_reads_that_do_not_wait", prefetching_needs_reads_that_do_not_wait},
