@@ -1,4 +1,4 @@
-"""The cases of security/test_other_machines.py that begin with the previous release."""
+"""The cases of security/test_closed_ports.py that begin with the previous release."""
 import subprocess
 import threading
 

@@ -8,7 +8,7 @@ from releases import PREVIOUS, with_release
 
 def test_defaults_and_the_secret():
     require_program()
-    run_in_own_network(HERE / 'security/other_machine_cases.py')
+    run_in_own_network(HERE / 'security/closed_port_cases.py')
 
 
 @with_release(PREVIOUS)
