@@ -140,7 +140,7 @@ static stream *co_fn greet(world *w, const char *as, bytes nonce, internode_answ
                                .workers = 1,
                                .nonce = nonce};
     stream *s;
-    ok(env_connect(w->env, ADDRESSES[0], PORT, soon(w), &s, &w->err));
+    check(env_connect(w->env, ADDRESSES[0], PORT, soon(w), &s, &w->err) == 0);
     internode_put_hello(stream_output(s), &h);
     *ret = take_answer(w, s);
     return s;
@@ -167,7 +167,7 @@ static void a_proof_is_good_once(world *w)
     const internode_answer welcome = prove_and_close(w, s, &seen);
     check(welcome.verdict == VERDICT_WELCOME);
     check(trust_verify(&t, &welcome.proofs, &x, SIDE_ACCEPTING) == 0);
-    const internode_proofs *replays[] = {&seen, &welcome.proofs, &(internode_proofs){0}};
+    const internode_proofs *replays[] = {&seen, &welcome.proofs, &(internode_proofs){.n = 0}};
     for (size_t i = 0; i < ARRAY_LEN(replays); i++) {
         a = prove_and_close(w, greet(w, STRANGER, nonce, &a), replays[i]);
         check(a.verdict == VERDICT_UNTRUSTED && a.proofs.n == 0);
@@ -250,7 +250,7 @@ static void a_stranger_at_a_called_address_gets_nothing(world *w)
         welcome_as_the_previous_release, reflect_the_proof, pass_on_the_challenge,
         pass_on_the_address_too};
     listener *l;
-    ok(env_listen(w->env, STRANGER, PORT, serve, w, &l, &w->err));
+    check(env_listen(w->env, STRANGER, PORT, serve, w, &l, &w->err) == 0);
     for (size_t i = 0; i < ARRAY_LEN(scripts); i++) {
         w->script = scripts[i];
         check(ask(w, 1, STRANGER) == ERR_REFUSED);
@@ -290,7 +290,7 @@ static void run_scenario(void *arg)
                                                                  ADDRESSES[i], ADDRESSES[i], PORT});
         messaging_handle(w->nodes[i], VERB_READ, handle, w);
         set_trust(w, i, TRUST_PROVEN, "a");
-        ok(messaging_start(w->nodes[i], &w->err));
+        check(messaging_start(w->nodes[i], &w->err) == 0);
     }
     x->fn(w);
     for (unsigned i = 0; i < NODES; i++) {
