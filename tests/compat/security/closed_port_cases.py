@@ -42,7 +42,7 @@ def test_a_node_without_an_authenticator_serves_only_its_machine(make):
         for call in client.describe_keyspaces, client.describe_cluster_name:
             with pytest.raises(Exception) as refused:
                 call()
-            assert names_both_choices(repr(refused.value))
+            assert names_both_choices(str(refused.value))
     assert names_both_choices(here.tool('nodetool', '-h', THERE, 'status').stderr)
     for path in '/', '/metrics', '/health':
         with pytest.raises(urllib.error.HTTPError) as refused:
