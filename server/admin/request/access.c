@@ -145,7 +145,7 @@ static int refuse_looker(admin_request *q)
                    "This node has no passwords, so " ONLY_OPERATORS
                    ", on its own machine. %s, or set authenticator: PasswordAuthenticator and log "
                    "in. With admin_login: never, anybody who reaches the port can manage the node",
-                   q->standing == PEER_REMOTE ? "Run nodetool there" : "Run nodetool with sudo");
+                   q->standing == PEER_REMOTE ? "Do it there" : "Use sudo");
 }
 
 /* An anonymous caller gets this far only if it needs no login. Unless it may only look, it has

@@ -106,6 +106,6 @@ def test_without_passwords_other_machines_only_look_and_operators_manage_the_rin
         assert ask(second, VERSION).status == ask(second, f'{VERSION}?node={HERE}').status == 200
         for request in FLUSH, f'{FLUSH}?node={HERE}', 'POST /api/v1/cql', 'POST /api/v1/cluster/restart', 'GET /api/v1/log':
             answer = ask(second, request)
-            assert answer.status == 403 and 'Run nodetool there' in answer.json['error'], request
+            assert answer.status == 403 and 'Do it there' in answer.json['error'], request
         with on_machine(there):  # the first node's admin_login does not open the second
             assert [ask(first, f'{request}?node={THERE}').status for request in (VERSION, FLUSH)] == [200, 403]
