@@ -27,6 +27,22 @@ static int64_t number_in(const char *directory, const char *name, unsigned nth)
     return n > 0 ? n : 0;
 }
 
+/* The tightest memory limit of a v1 group and all its parents, which a container cannot see. */
+static int64_t inherited_memory_bytes(const char *directory)
+{
+    autofree char *path = xprintf("%s/memory.stat", directory);
+    static const char name[] = "hierarchical_memory_limit ";
+    char line[128];
+    int64_t n = 0;
+    FILE *f = fopen(path, "re");
+    while (f && fgets(line, sizeof line, f))
+        if (strncmp(line, name, strlen(name)) == 0)
+            n = strtoll(line + strlen(name), NULL, 10);
+    if (f)
+        fclose(f);
+    return n > 0 ? n : 0;
+}
+
 size_t process_resident_bytes(void)
 {
     return (size_t)(number_in("/proc/self", "statm", 1) * sysconf(_SC_PAGESIZE));
@@ -48,6 +64,7 @@ static void read_group(const char *directory, cgroup_limits *l)
     tighten(&l->memory_bytes, number_in(directory, "memory.max", 0));
     tighten(&l->memory_bytes, number_in(directory, "memory.high", 0));
     tighten(&l->memory_bytes, number_in(directory, "memory.limit_in_bytes", 0));
+    tighten(&l->memory_bytes, inherited_memory_bytes(directory));
     tighten(&l->cores,
             cores_of(number_in(directory, "cpu.max", 0), number_in(directory, "cpu.max", 1)));
     tighten(&l->cores, cores_of(number_in(directory, "cpu.cfs_quota_us", 0),

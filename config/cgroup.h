@@ -1,7 +1,8 @@
 /* cgroup.h: the limits of the control group that this process runs in, for cgroup v1 and v2.
  *
  * A limit is the tightest one on the way from the process's own group up to the root that it can
- * see. What cannot be read counts as no limit.
+ * see. With v1, the memory limits of the groups above that count too. What cannot be read counts as
+ * no limit.
  */
 #pragma once
 #include <stddef.h>

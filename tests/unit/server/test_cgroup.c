@@ -89,6 +89,17 @@ static void v1_with_only_the_containers_part_mounted(void **state)
     assert_int_equal(l.cores, 2);
 }
 
+static void v1_with_a_limit_on_an_invisible_parent(void **state)
+{
+    (void)state;
+    cgroup_limits l = LIMITS_OF(
+        "/proc/self/cgroup", "4:memory:/ecs/task/abc\n", "/proc/self/mountinfo",
+        "1 0 0:1 /ecs/task/abc /memory ro - cgroup cgroup rw,memory\n",
+        "/memory/memory.limit_in_bytes", "9223372036854771712\n", "/memory/memory.stat",
+        "cache 4096\nhierarchical_memory_limit 536870912\nhierarchical_memsw_limit 1073741824\n");
+    assert_int_equal(l.memory_bytes, 536870912);
+}
+
 /* The kernel escapes both paths in mountinfo, but not the one in /proc/self/cgroup. */
 static void paths_with_escapes_in_mountinfo(void **state)
 {
@@ -120,6 +131,7 @@ TEST_MAIN()
         cmocka_unit_test(v2_takes_the_tightest_limit_up_to_the_root),
         cmocka_unit_test(v2_in_a_namespace_of_its_own),
         cmocka_unit_test(v1_with_only_the_containers_part_mounted),
+        cmocka_unit_test(v1_with_a_limit_on_an_invisible_parent),
         cmocka_unit_test(paths_with_escapes_in_mountinfo),
         cmocka_unit_test(without_limits_or_files),
     };
