@@ -9,6 +9,7 @@
 #include "model/cdc/streams.h"
 #include "model/type/type.h"
 #include "tools/client/arguments.h"
+#include "tools/client/password_prompt.h"
 
 enum { DELAY_MAX_S = 86400 };
 
@@ -160,10 +161,11 @@ static void complete_login(client_options *c, arena *a)
         refuse("a client certificate needs --cert, --key and --ca");
     if (!c->user || c->password)
         return;
-    const char *typed = isatty(STDIN_FILENO) ? getpass("Password: ") : NULL;
-    if (!typed)
+    err_info e;
+    if (!isatty(STDIN_FILENO))
         refuse("cannot ask for a password without a terminal; use --password-file");
-    c->password = arena_strdup(a, typed);
+    if (password_ask("Password: ", a, &c->password, &e) < 0)
+        refuse("%s", e.text);
 }
 
 static void list_nodes(given *g)

@@ -1,5 +1,6 @@
 # A library of its own, because nodetool needs nothing else of this folder.
-password_file_lib = static_library('password_file', 'password_file.c', include_directories: inc, dependencies: [base])
+password_file_lib = static_library('password_file', 'password_file.c', 'password_prompt.c', include_directories: inc,
+  dependencies: [base])
 password_file = declare_dependency(link_with: password_file_lib, dependencies: [base], include_directories: inc)
 
 thrift_c_glib = dependency('thrift_c_glib', include_type: 'system')

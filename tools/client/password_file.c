@@ -2,7 +2,6 @@
 #include "tools/client/password_file.h"
 
 #include <errno.h>
-#include <unistd.h>
 
 #include "base/unicode.h"
 
@@ -32,18 +31,6 @@ int password_file_read(const char *path, password_extent extent, arena *a, char 
     if (why)
         return err_set(e, ERR_CONFIG, "%s", strerror(why));
     const int r = unicode_of_file(text, NULL, &text, e);
-    if (r == 0)
-        *ret = arena_str(a, text);
-    return r;
-}
-
-int password_ask(arena *a, const char **ret, err_info *e)
-{
-    const char *typed = getpass("Password: ");
-    if (!typed)
-        return err_set(e, ERR_CONFIG, "Cannot read the password: %s", strerror(errno));
-    bytes text;
-    const int r = unicode_of_file(bytes_of(typed, strcspn(typed, "\r")), "Password", &text, e);
     if (r == 0)
         *ret = arena_str(a, text);
     return r;

@@ -14,7 +14,3 @@ typedef enum password_extent {
 /* Reads the file, or standard input if path is NULL. *ret is a string in the arena. It is UTF-8
  * without a byte-order mark, and otherwise unchanged: its lines may end in LF, CRLF or CR. */
 int password_file_read(const char *path, password_extent extent, arena *a, char **ret, err_info *e);
-
-/* Asks on the terminal, or without one reads a line of standard input. *ret is a string in the
- * arena, without a byte-order mark or a line end. */
-int password_ask(arena *a, const char **ret, err_info *e);

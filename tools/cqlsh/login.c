@@ -2,14 +2,14 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
-#include "tools/client/password_file.h"
+#include "tools/client/password_prompt.h"
 #include "tools/client/report.h"
 #include "tools/cqlsh/shell.h"
 
 void shell_login(shell *s, const char *user, const char *password)
 {
     err_info e = {0};
-    if (!password && password_ask(&s->arena, &password, &e) < 0) {
+    if (!password && password_ask("Password: ", &s->arena, &password, &e) < 0) {
         shell_fail(s, "%s", e.text);
         return;
     }

@@ -9,6 +9,7 @@
 #include "base/must.h"
 #include "base/text.h"
 #include "runtime/tls/engine.h"
+#include "tools/client/password_prompt.h"
 
 #define NO_STREAMING "Ilion loads over the native port (--port), not the storage port"
 #define NO_WHOLE_FILES "files are not sent whole; use --throttle-mib"
@@ -237,10 +238,9 @@ static int parse_login(const given *g, arena *a, loader_options *o, err_info *er
                        "--auth-provider: only PlainTextAuthProvider is supported");
     o->client.user = g->user;
     o->client.password = g->password;
-    const char *typed =
-        g->user && !g->password && isatty(STDIN_FILENO) ? getpass("Password: ") : NULL;
-    if (typed)
-        o->client.password = arena_strdup(a, typed);
+    if (g->user && !g->password && isatty(STDIN_FILENO) &&
+        password_ask("Password: ", a, &o->client.password, err) < 0)
+        return err->code;
     return !o->client.user == !o->client.password
                ? 0
                : err_set(err, ERR_INVALID, "--username and --password must be given together");

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/unicode.h"
 #include "tools/client/arguments.h"
+#include "tools/client/password_prompt.h"
 
 enum { SETTLE_MS = 2000, SETTLE_MAX_MS = 3600 * 1000 };
 
@@ -205,12 +206,12 @@ static void complete_side(client_options *c, const char *side, arena *a)
         refuse("a client certificate needs --%s-cert, --%s-key and --%s-ca", side, side, side);
     if (!c->user || c->password)
         return;
-    const char *typed = isatty(STDIN_FILENO)
-                            ? getpass(arena_printf(a, "Password of %s on the %s: ", c->user, side))
-                            : NULL;
-    if (!typed)
+    err_info e;
+    if (!isatty(STDIN_FILENO))
         refuse("cannot ask for a password without a terminal; use --%s-password-file", side);
-    c->password = arena_strdup(a, typed);
+    if (password_ask(arena_printf(a, "Password of %s on the %s: ", c->user, side), a, &c->password,
+                     &e) < 0)
+        refuse("%s", e.text);
 }
 
 static migrate_command command_of(const char *word)

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/unicode.h"
 #include "tools/client/password_file.h"
+#include "tools/client/password_prompt.h"
 
 /* Cuts the password out of the rest of a line. It is the first word, or the text between two double
  * quotes if they enclose several words. So a password such as "abc" keeps its quotes. */
@@ -56,17 +57,21 @@ static int from_file(const char *path, const char *role, arena *a, const char **
     return 0;
 }
 
-/* The terminal does not echo. Other input supplies the password as its first line. */
+/* Input that is no terminal supplies the password as its first line. */
 static int from_prompt(arena *a, const char **ret, err_info *err)
 {
-    char *answer = NULL;
+    char *line = NULL;
+    const char *typed = NULL;
     err_info why = {0};
-    if (isatty(STDIN_FILENO))
-        answer = getpass("Password: ");
-    else if (password_file_read(NULL, PASSWORD_FIRST_LINE, a, &answer, &why) < 0)
+    if (isatty(STDIN_FILENO)) {
+        if (password_ask("Password: ", a, &typed, &why) < 0)
+            return err_set(err, ERR_INVALID, "%s", why.text);
+    } else if (password_file_read(NULL, PASSWORD_FIRST_LINE, a, &line, &why) < 0) {
         return err_set(err, ERR_INVALID, "Cannot read the password from standard input: %s",
                        why.text);
-    const size_t n = answer ? strcspn(answer, "\r\n") : 0;
+    }
+    const char *answer = typed ? typed : line;
+    const size_t n = strcspn(answer, "\r\n");
     *ret = n ? arena_str(a, bytes_of(answer, n)) : NULL;
     return 0;
 }

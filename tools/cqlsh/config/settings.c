@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "tools/client/password_file.h"
+#include "tools/client/password_prompt.h"
 #include "tools/client/socket.h"
 #include "tools/cqlsh/files.h"
 #include "tools/cqlsh/format/clock.h"
@@ -177,7 +178,8 @@ int settings_complete(options_shell *o, arena *a, err_info *e)
         fputs("\nWarning: Using a password on the command line interface can be insecure.\n"
               "Recommendation: use the credentials file to securely provide the password.\n\n",
               stderr);
-    if (o->client.user && !o->client.password && password_ask(a, &o->client.password, e) < 0)
+    if (o->client.user && !o->client.password &&
+        password_ask("Password: ", a, &o->client.password, e) < 0)
         return e->code;
     return o->client.tls.on ? complete_tls(o, a, e) : 0;
 }
