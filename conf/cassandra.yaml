@@ -285,8 +285,8 @@ rpc_port: 9160
 # backup_continuous_max_backlog: 16GiB
 
 # The bucket's access key or credential_process, in the format of ~/.aws/credentials. By default
-# they come from the AWS_* variables of the node's environment, or from ~/.aws. On EC2 or EKS, add
-# credentials=instance-role or credentials=pod-identity to backup_destination instead.
+# they come from the AWS_* variables of the node's environment, or from ~/.aws. On EC2, EKS or ECS,
+# add credentials=instance-role, pod-identity or task-role to backup_destination instead.
 # backup_credentials_file:
 
 # A file with a key from `openssl rand -hex 32`, which encrypts and authenticates all backups.

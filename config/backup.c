@@ -34,8 +34,8 @@ static bool parse_credentials(const char *name, backup_credentials *ret)
 {
     if (strcmp(name, "instance-role") == 0)
         *ret = BACKUP_CREDENTIALS_INSTANCE_ROLE;
-    else if (strcmp(name, "pod-identity") == 0)
-        *ret = BACKUP_CREDENTIALS_POD_IDENTITY;
+    else if (strcmp(name, "pod-identity") == 0 || strcmp(name, "task-role") == 0)
+        *ret = BACKUP_CREDENTIALS_CONTAINER_ROLE;
     else
         return false;
     return true;
@@ -60,7 +60,7 @@ static const char *parse_parameters(char *query, arena *a, backup_location *ret)
         *field = (const char *)percent_decode(bytes_str(value), false, a).p;
     }
     if (credentials && !parse_credentials(credentials, &ret->credentials))
-        return "credentials= must be instance-role or pod-identity";
+        return "credentials= must be instance-role, pod-identity or task-role";
     if (ret->region && !consists_of(ret->region, ALPHANUMERIC "-_"))
         return "the region must be a name such as us-east-1";
     if (ret->addressing && strcmp(ret->addressing, "path") != 0 &&

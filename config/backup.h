@@ -10,7 +10,7 @@
 typedef enum backup_credentials {
     BACKUP_CREDENTIALS_DEFAULT, /* backup_credentials_file, or the usual variables and files */
     BACKUP_CREDENTIALS_INSTANCE_ROLE,
-    BACKUP_CREDENTIALS_POD_IDENTITY,
+    BACKUP_CREDENTIALS_CONTAINER_ROLE,
 } backup_credentials;
 
 typedef struct backup_location {

@@ -4,7 +4,7 @@ http_module = shared_module('ilion-http', 'destination/http_engine.c', name_pref
 
 backup_sources = files(
   'destination/credential_cache.c', 'destination/credential_service.c', 'destination/credentials.c',
-  'destination/destination.c', 'destination/directory.c', 'destination/instance_role.c', 'destination/pod_identity.c',
+  'destination/destination.c', 'destination/directory.c', 'destination/instance_role.c', 'destination/container_role.c',
   'destination/s3.c',
   'destination/s3_address.c', 'destination/s3_client.c', 'destination/seal.c', 'destination/web_identity.c',
   'catalog/catalog.c', 'catalog/log_coverage.c', 'catalog/log_status.c', 'catalog/owner.c', 'catalog/records.c',

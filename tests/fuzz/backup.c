@@ -3,8 +3,8 @@
 #include "config/backup.h"
 #include "base/must.h"
 #include "server/backup/catalog/saved_schema.h"
+#include "server/backup/destination/container_role.h"
 #include "server/backup/destination/credentials.h"
-#include "server/backup/destination/pod_identity.h"
 #include "server/backup/destination/s3_client.h"
 #include "server/backup/destination/seal.h"
 #include "server/backup/jobs/roles.h"
@@ -96,7 +96,7 @@ static void settings(bytes in, arena *a)
 {
     backup_location location;
     backup_schedule schedule;
-    must(!pod_identity_url_is_safe(arena_str(a, in)) || in.p[0] == 'h');
+    must(!container_role_url_is_safe(arena_str(a, in)) || in.p[0] == 'h');
     if (!backup_location_parse(arena_str(a, in), a, &location))
         must(location.directory ? *location.directory == '/' : !strstr(location.prefix, "/../"));
     if (!backup_schedule_parse(arena_str(a, in), &schedule))

@@ -76,8 +76,8 @@ static void keep_after_failure(credential_cache *c, const err_info *why)
 {
     if (!c->failure.code)
         log_warn(c->env->log,
-                 "Cannot renew the credentials for the bucket; using the previous ones until they "
-                 "expire: %s",
+                 "Cannot renew the credentials for the bucket; using the previous ones while they "
+                 "are valid: %s",
                  why->text);
     postpone_renewal(c);
 }
@@ -89,6 +89,8 @@ static void hold(credential_cache *c, const credential_source *s, const s3_crede
     arena_reset(&c->strings);
     c->held = copy_of(fetched, &c->strings);
     c->held.renew_ms = s3_credentials_renewal_ms(fetched, now_ms(c));
+    if (s->repeats) /* AWS extends such credentials during an outage, but not their stated time */
+        c->held.expires_ms = 0;
     if (is_repeated && c->held.renew_ms <= now_ms(c))
         postpone_renewal(c);
 }

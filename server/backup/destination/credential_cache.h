@@ -23,7 +23,8 @@ struct credential_source {
     int (*fetch)(credential_source *s, arena *a, s3_credentials *ret, err_info *err);
     /* A hash of what the source presents to the service. A change makes a renewal due. */
     uint64_t revision;
-    /* The service returns the same credentials until it has renewed them itself. */
+    /* The service returns the same credentials until it has renewed them itself. They are served
+     * beyond their expiry time, until the bucket calls them invalid. */
     bool repeats;
     const atomic_bool *stop;
 };

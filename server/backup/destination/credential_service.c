@@ -1,6 +1,9 @@
 /* credential_service.c: see credential_service.h. */
 #include "server/backup/destination/credential_service.h"
 
+#include <jansson.h>
+
+#include "base/formats/json_depth.h"
 #include "base/must.h"
 
 enum { RESPONSE_MAX = 64 << 10, TIMEOUT_S = 5 };
@@ -17,7 +20,28 @@ static bool write_response(http_exchange *x, bytes piece)
     return response->n <= RESPONSE_MAX;
 }
 
-static int check_response(const call *done, const credential_request *q, err_info *err)
+/* Returns the code and the message of an error in JSON, as " (CODE: MESSAGE)", or else "". The
+ * services differ in the letter case of both names. A text that repeats the request's token is left
+ * out. */
+static const char *reason_in(bytes response, const credential_request *q, arena *a)
+{
+    json_t *all = json_is_deeper(response, JSON_SAFE_DEPTH)
+                      ? NULL
+                      : json_loadb((const char *)response.p, response.n, 0, NULL);
+    const char *code = "", *message = "";
+    json_unpack(all, "{s?s s?s s?s s?s}", "Code", &code, "code", &code, "Message", &message,
+                "message", &message);
+    const char *token = q->header ? strchr(q->header, ' ') + 1 : NULL;
+    if (token && strstr(message, token))
+        message = "";
+    const char *reason = *code || *message ? arena_printf(a, " (%.60s%s%.200s)", code,
+                                                          *code && *message ? ": " : "", message)
+                                           : "";
+    json_decref(all);
+    return reason;
+}
+
+static int check_response(const call *done, const credential_request *q, arena *a, err_info *err)
 {
     const http_exchange *x = &done->http;
     if (done->response.n > RESPONSE_MAX)
@@ -26,11 +50,13 @@ static int check_response(const call *done, const credential_request *q, err_inf
     if (*x->error)
         return err_set(err, x->permanent ? ERR_CONFIG : ERR_UNAVAILABLE,
                        "%s did not answer: %s. %s", q->service, x->error, q->advice);
+    if (x->status == 200)
+        return 0;
+    const char *reason = reason_in(buf_view(&done->response), q, a);
     if (x->status >= 500 || x->status == 408 || x->status == 429)
-        return err_set(err, ERR_UNAVAILABLE, "%s answered %ld", q->service, x->status);
-    if (x->status != 200)
-        return err_set(err, ERR_CONFIG, "%s answered %ld. %s", q->service, x->status, q->advice);
-    return 0;
+        return err_set(err, ERR_UNAVAILABLE, "%s answered %ld%s", q->service, x->status, reason);
+    return err_set(err, ERR_CONFIG, "%s answered %ld%s. %s", q->service, x->status, reason,
+                   q->advice);
 }
 
 int credential_service_ask(const credential_client *c, const credential_request *q, arena *a,
@@ -44,7 +70,7 @@ int credential_service_ask(const credential_client *c, const credential_request 
                        .stop = c->stop,
                        .write = write_response}};
     c->engine->perform_within(c->session, &x.http, TIMEOUT_S);
-    const int r = check_response(&x, q, err);
+    const int r = check_response(&x, q, a, err);
     if (r == 0)
         *ret = x.response.n ? arena_str(a, buf_view(&x.response)) : "";
     buf_done(&x.response);
@@ -60,8 +86,8 @@ int credential_service_fetch(const credential_client *c, const credential_reques
         return r;
     const s3_credentials issued = s3_credentials_parse_json(bytes_str(json), "Token", a);
     if (!issued.key_id || !issued.secret || !issued.token)
-        return err_set(err, ERR_CONFIG, "%s answered without credentials. %s", q->service,
-                       q->advice);
+        return err_set(err, ERR_CONFIG, "%s answered without credentials%s. %s", q->service,
+                       reason_in(bytes_str(json), q, a), q->advice);
     r = s3_credentials_check(&issued, err);
     if (r == 0)
         *ret = issued;

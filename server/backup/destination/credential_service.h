@@ -2,7 +2,7 @@
  *
  * Thread: a plain stack of any thread; it blocks.
  * Errors: ERR_CONFIG, or ERR_UNAVAILABLE if a retry may succeed. No text quotes a request's headers
- *         or a response, because both hold secrets.
+ *         or a response, because both hold secrets, except for an error's code and message.
  */
 #pragma once
 #include "server/backup/destination/credential_cache.h"
@@ -21,7 +21,8 @@ typedef struct credential_client {
 /* A request without a body, to a service on the node's machine. */
 typedef struct credential_request {
     const char *service; /* the service's name in error messages */
-    const char *method, *url, *header;
+    const char *method, *url;
+    const char *header; /* "NAME: VALUE", or NULL */
     const char *advice; /* what to do if the request fails */
 } credential_request;
 

@@ -2,7 +2,7 @@
  * or a web identity, for which web_identity.h gets a key.
  *
  * None of these calls a cloud's metadata service. Only the destination's URL can select
- * instance_role.h or pod_identity.h, which then replace all of them.
+ * instance_role.h or container_role.h, which then replace all of them.
  *
  * Thread: a plain stack of any thread.
  * Errors: ERR_CONFIG. An error's text never quotes a file or a program's output.

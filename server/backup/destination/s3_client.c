@@ -13,9 +13,9 @@
 #include "base/list.h"
 #include "base/must.h"
 #include "base/text.h"
+#include "server/backup/destination/container_role.h"
 #include "server/backup/destination/http_engine.h"
 #include "server/backup/destination/instance_role.h"
-#include "server/backup/destination/pod_identity.h"
 #include "server/backup/destination/s3_address.h"
 #include "server/backup/destination/web_identity.h"
 
@@ -273,15 +273,15 @@ static int get_from_cache(s3_client *c, const s3_credentials *found, err_info *e
     const credential_client client = {d->env,  c->engine, c->session,
                                       d->stop, c->region, c->ca_file};
     instance_role role;
-    pod_identity pod;
+    container_role container;
     web_identity web;
     credential_source *source;
     if (d->location->credentials == BACKUP_CREDENTIALS_INSTANCE_ROLE) {
         instance_role_init(&role, &client);
         source = &role.source;
-    } else if (d->location->credentials == BACKUP_CREDENTIALS_POD_IDENTITY) {
-        pod_identity_init(&pod, &client, &c->secrets);
-        source = &pod.source;
+    } else if (d->location->credentials == BACKUP_CREDENTIALS_CONTAINER_ROLE) {
+        container_role_init(&container, &client, &c->secrets);
+        source = &container.source;
     } else {
         web_identity_init(&web, &client, found, &c->secrets);
         source = &web.source;

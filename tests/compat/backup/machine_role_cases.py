@@ -1,5 +1,6 @@
 """The cases of test_backup_machine_roles.py. Every node gets the mock's address in the variables of Amazon's SDKs."""
 import contextlib
+import json
 import pathlib
 import types
 
@@ -25,8 +26,8 @@ def node_with(tmp_path):
         file.write_text(POD_TOKEN)
         with mock_bucket() as bucket, credential_services() as service:
             service.answers = list(answers)
-            variables |= {'AWS_EC2_METADATA_SERVICE_ENDPOINT': service.url + '/',
-                          'AWS_CONTAINER_CREDENTIALS_FULL_URI': service.url + AGENT}
+            variables |= {'AWS_EC2_METADATA_SERVICE_ENDPOINT': service.url + '/', 'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI': ''}
+            variables.setdefault('AWS_CONTAINER_CREDENTIALS_FULL_URI', service.url + AGENT)
             variables.setdefault('AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE', str(file))
             with started(1, bucket.url + (f'&credentials={source}' if source else ''), config, environment=variables) as cluster:
                 def used(command='listbackups'):
@@ -75,14 +76,16 @@ def test_credentials_are_renewed_before_they_expire(node_with, source):
         assert 'id-a' in x.bucket.requests[0].headers['Authorization']
 
 
-def test_a_service_without_newer_credentials_is_not_asked_for_each_request(node_with):
-    with node_with('instance-role', issued('a', minutes=4)) as x:
+@pytest.mark.parametrize('minutes', [4, -10])
+def test_a_service_without_newer_credentials_is_not_asked_for_each_request(node_with, minutes):
+    with node_with('instance-role', issued('a', minutes)) as x:
         assert x.used('backup') == 'a'
         assert x.service.fetches < len(x.bucket.requests)
 
 
-def test_credentials_outlast_a_failed_renewal(node_with):
-    with node_with('instance-role', issued('a', minutes=4), (503, '')) as x:
+@pytest.mark.parametrize('minutes', [4, -10])
+def test_credentials_outlast_a_failed_renewal(node_with, minutes):
+    with node_with('instance-role', issued('a', minutes), (503, '')) as x:
         assert x.used('backup') == 'a'
         assert x.cluster.nodes[0].log().count('Cannot renew the credentials for the bucket') == 1
 
@@ -96,7 +99,8 @@ def test_faults_of_the_metadata_service(node_with):
             x.service.faults = {path: answer}
             assert message in x.refusal()
         x.service.faults = {}
-        for text, message in [('{"Code": "AssumeRoleUnauthorizedAccess"}', 'without credentials'),
+        for text, message in [('{"Code": "AssumeRoleUnauthorizedAccess", "Message": "EC2 cannot assume it"}',
+                               'without credentials (AssumeRoleUnauthorizedAccess: EC2 cannot assume it). Check'),
                               (issued('a')[1][:-9], 'without credentials'), ('[' * 10000, 'without credentials'),
                               (issued('a\r\nb')[1], 'not ASCII'), (' ' * 100000, 'more than 65536 bytes')]:
             x.service.answers = [(200, text)]
@@ -117,12 +121,15 @@ def test_a_silent_service_is_not_asked_for_minutes(node_with):
 
 def test_the_token_file_of_a_pod(node_with):
     with node_with('pod-identity', (400, f'invalid token {POD_TOKEN}')) as x:
-        assert 'answered 400. Check the log of the add-on' in x.refusal()
+        assert 'answered 400. Check the log of eks-pod-identity-agent' in x.refusal()
+        for message, shown in ('no sts:TagSession', '400 (Denied: no sts:TagSession).'), (f'invalid {POD_TOKEN}', '400 (Denied).'):
+            x.service.answers = [(400, json.dumps({'code': 'Denied', 'message': message}))]
+            assert shown in x.refusal()
         for content, message in [('\n', 'is empty'), (f'{POD_TOKEN}\r\nHost: other', 'must be one line')]:
             x.file.write_text(content)
             assert message in x.refusal()
         x.file.unlink()
-        assert 'Cannot read the Pod Identity token' in x.refusal()
+        assert "Cannot read the container's token" in x.refusal()
         x.file.write_text(POD_TOKEN, 'utf-16')
         assert f'{x.file}: line 1 is not UTF-8' in x.refusal()
         for encoding in 'utf-8', 'utf-8-sig':
@@ -131,9 +138,15 @@ def test_the_token_file_of_a_pod(node_with):
             assert (x.used(), x.service.tokens[-1]) == (encoding, f'token-{encoding}')
 
 
+@pytest.mark.parametrize('token', [POD_TOKEN, ''])
+def test_a_task_role(node_with, token):
+    with node_with('task-role', issued('a'), AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE='', AWS_CONTAINER_AUTHORIZATION_TOKEN=token) as x:
+        assert (x.used(), x.service.tokens) == ('a', [token or None])
+
+
 @pytest.mark.parametrize('source, variables, message', [
     ('instance-role', {'AWS_EC2_METADATA_DISABLED': 'True'}, 'AWS_EC2_METADATA_DISABLED=true'),
-    ('pod-identity', {'AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE': ''}, 'Pod Identity association')])
+    ('pod-identity', {'AWS_CONTAINER_CREDENTIALS_FULL_URI': ''}, 'Pod Identity association')])
 def test_an_environment_that_rules_the_source_out(node_with, source, variables, message):
     with node_with(source, issued('a'), **variables) as x:
         assert message in x.refusal()

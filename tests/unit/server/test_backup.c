@@ -9,8 +9,8 @@
 #include "base/must.h"
 #include "config/backup.h"
 #include "server/backup/catalog/log_coverage.h"
+#include "server/backup/destination/container_role.h"
 #include "server/backup/destination/credentials.h"
-#include "server/backup/destination/pod_identity.h"
 #include "server/backup/destination/seal.h"
 #include "tests/unit/test_main.h"
 
@@ -79,7 +79,7 @@ static void only_the_url_selects_a_source_of_credentials(void **state)
     assert_null(backup_location_parse("s3://b?credentials=instance-role", &a, &l));
     assert_int_equal(l.credentials, BACKUP_CREDENTIALS_INSTANCE_ROLE);
     assert_null(backup_location_parse("s3://b?region=r&credentials=pod-identity", &a, &l));
-    assert_int_equal(l.credentials, BACKUP_CREDENTIALS_POD_IDENTITY);
+    assert_int_equal(l.credentials, BACKUP_CREDENTIALS_CONTAINER_ROLE);
     assert_null(backup_location_parse("s3://b", &a, &l));
     assert_int_equal(l.credentials, BACKUP_CREDENTIALS_DEFAULT);
     assert_non_null(backup_location_parse("s3://b?credentials=key:secret", &a, &l));
@@ -106,9 +106,22 @@ static void a_pods_token_leaves_the_machine_only_with_tls(void **state)
                                          "http://[::1]@agent.invalid/"};
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(safe); i++)
-        assert_true(pod_identity_url_is_safe(safe[i]));
+        assert_true(container_role_url_is_safe(safe[i]));
     for (size_t i = 0; i < ARRAY_LEN(unsafe); i++)
-        assert_false(pod_identity_url_is_safe(unsafe[i]));
+        assert_false(container_role_url_is_safe(unsafe[i]));
+}
+
+static void a_relative_uri_is_of_the_ecs_agent(void **state)
+{
+    arena a;
+    (void)state;
+    arena_init(&a, 256);
+    const char *url = container_role_url("/v2/credentials/a", "http://127.0.0.1/", &a);
+    assert_string_equal(url, "http://169.254.170.2/v2/credentials/a");
+    assert_true(container_role_url_is_safe(url));
+    assert_false(container_role_url_is_safe(container_role_url("@agent.invalid/", NULL, &a)));
+    assert_null(container_role_url(NULL, NULL, &a));
+    arena_done(&a);
 }
 
 static void credentials_files_keep_their_secrets_whole(void **state)
@@ -377,6 +390,7 @@ TEST_MAIN()
         cmocka_unit_test(locations_have_no_credentials_and_no_way_up),
         cmocka_unit_test(only_the_url_selects_a_source_of_credentials),
         cmocka_unit_test(a_pods_token_leaves_the_machine_only_with_tls),
+        cmocka_unit_test(a_relative_uri_is_of_the_ecs_agent),
         cmocka_unit_test(credentials_files_keep_their_secrets_whole),
         cmocka_unit_test(sealed_objects_open_only_unchanged),
         cmocka_unit_test(the_first_key_encrypts_and_all_decrypt),
