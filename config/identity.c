@@ -1,7 +1,10 @@
 /* identity.c: checks the options of external logins. */
+#include "config/identity.h"
+
 #include <ctype.h>
 
 #include "base/must.h"
+#include "base/text.h"
 #include "base/unicode.h"
 #include "config/internal.h"
 
@@ -102,7 +105,28 @@ static bool is_filter(const char *text)
     return end && !*end;
 }
 
-/* Sets search_password to the only line of search_password_file, if that is given. */
+int config_parse_search_password(bytes content, const char *path, bytes *ret, err_info *e)
+{
+    bytes text, password = BYTES_EMPTY;
+    unsigned lines = 0;
+    if (unicode_of_file(content, path, &text, e) < 0)
+        return ERR_CONFIG;
+    for (size_t start = 0, end = 0; start < text.n; start = ++end) {
+        while (end < text.n && text.p[end] != '\r' && text.p[end] != '\n')
+            end++;
+        const bytes line = bytes_of(text.p + start, end - start);
+        if (text_trim(line, " \t").n) {
+            password = line;
+            lines++;
+        }
+    }
+    if (lines != 1)
+        return err_set(e, ERR_CONFIG, "%s must have one line, with only the password", path);
+    *ret = password;
+    return 0;
+}
+
+/* Sets search_password from search_password_file, if that is given. */
 static int read_search_password(config *c, err_info *e)
 {
     const config_where at = config_origin(c, &c->ldap_search_password_file);
@@ -113,13 +137,10 @@ static int read_search_password(config *c, err_info *e)
         return 0;
     if (is_given(c->ldap_search_password))
         return config_fail(e, &at, "cannot be set together with search_password");
-    if (config_slurp(c, path, &text, &why) < 0 || unicode_of_file(text, path, &text, &why) < 0)
+    if (config_slurp(c, path, &text, &why) < 0 ||
+        config_parse_search_password(text, path, &text, &why) < 0)
         return config_fail(e, &at, "%s", why.text);
-    while (text.n && (text.p[text.n - 1] == '\n' || text.p[text.n - 1] == '\r'))
-        text.n--;
     c->ldap_search_password = arena_str(&c->mem, text);
-    if (!text.n || strcspn(c->ldap_search_password, "\r\n") != text.n)
-        return config_fail(e, &at, "%s must have one line, with only the password", path);
     return 0;
 }
 

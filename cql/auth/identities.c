@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cql/auth/access.h"
 #include "cql/auth/auth.h"
+#include "cql/auth/directory_names.h"
 
 enum { IDENTITY_BYTES_MAX = 65535 }; /* of a partition key */
 
@@ -84,8 +85,8 @@ static void co_fn warn_if_unusable(exec *x, const ast_identity *ast)
         warn_of_password(x, ast->role);
 }
 
-/* Runs ADD IDENTITY. `bound` is the role that has the identity already, or NULL. */
-static int co_fn add_identity(exec *x, const ast_identity *ast, const char *bound)
+/* Runs ADD IDENTITY. `bound` has a role if the identity exists already. */
+static int co_fn add_identity(exec *x, const ast_identity *ast, identity_binding bound)
 {
     const char *name = arena_str(x->rq.arena, ast->role);
     roles held;
@@ -102,10 +103,10 @@ static int co_fn add_identity(exec *x, const ast_identity *ast, const char *boun
     if (!held.n)
         return err_set(x->rq.err, ERR_INVALID, "Can not add identity for non-existent role '%s'",
                        name);
-    if (bound)
+    if (bound.role)
         return ast->if_not_exists ? 0
                                   : err_set(x->rq.err, ERR_INVALID, "%.*s already exists",
-                                            (int)ast->identity.n, ast->identity.p);
+                                            (int)bound.identity.n, bound.identity.p);
     const bytes values[] = {ast->identity, ast->role};
     if (!auth_is_restoring(x))
         warn_if_unusable(x, ast);
@@ -114,8 +115,10 @@ static int co_fn add_identity(exec *x, const ast_identity *ast, const char *boun
                       VALUES(values), NULL);
 }
 
-/* The resource is known only after the read, so the permission is checked here. */
-static int co_fn drop_identity(exec *x, const ast_identity *ast, const char *bound)
+/* Drops the identity in every spelling that its role has, because any of them would let the person
+ * in. The resource is known only after the read, so the permission is checked here. */
+static int co_fn drop_identity(exec *x, const ast_identity *ast, const char *bound,
+                               identity_bindings spellings)
 {
     const need on_role = need_for_role(&x->rq, MAY_DROP, bound);
     roles held;
@@ -130,15 +133,31 @@ static int co_fn drop_identity(exec *x, const ast_identity *ast, const char *bou
         return err_set(x->rq.err, ERR_UNAUTHORIZED,
                        "Only superusers can remove identity bindings from a role with superuser "
                        "status");
-    return r < 0 ? r : delete_identity(x, ast->identity);
+    for (const identity_binding *b = spellings.at; r == 0 && b < spellings.at + spellings.n; b++)
+        if (strcmp(b->role, bound) == 0)
+            r = delete_identity(x, b->identity);
+        else
+            exec_warn(x, arena_printf(x->rq.arena,
+                                      "The name can still log in, because '%s' is bound to %s",
+                                      login_name_text(b->identity, x->rq.arena),
+                                      login_name_text(bytes_str(b->role), x->rq.arena)));
+    return r;
 }
 
+/* A restore names each stored spelling by itself, so it matches no others. */
 int co_fn execute_identity_statement(exec *x)
 {
     const ast_identity *ast = x->s->ast->add_identity;
-    const char *bound;
-    int r = identity_read_role(x->q, &x->rq, ast->identity, &bound);
+    identity_binding bound = {.identity = ast->identity};
+    identity_bindings spellings = {0};
+    int r = identity_read_role(x->q, &x->rq, ast->identity, &bound.role);
+    if (r == 0 && !auth_is_restoring(x))
+        r = directory_name_spellings(x->q, &x->rq, ast->identity, &spellings);
     if (r < 0)
         return r;
-    return ast->role.p ? add_identity(x, ast, bound) : drop_identity(x, ast, bound);
+    if (!spellings.n)
+        spellings = (identity_bindings){1, &bound};
+    else if (!bound.role)
+        bound = spellings.at[0];
+    return ast->role.p ? add_identity(x, ast, bound) : drop_identity(x, ast, bound.role, spellings);
 }

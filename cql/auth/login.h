@@ -26,7 +26,7 @@ typedef struct external_logins {
     void *arg;
     /* Checks a password against the directory. NULL if there is no directory. */
     int co_fn (*check_password)(void *arg, const request *rq, bytes name, bytes password);
-    /* Verifies a token, and returns its identity in rq's arena. NULL if tokens are off. */
+    /* Returns a token's identity in rq's arena, or ERR_INVALID for other text. NULL if off. */
     int co_fn (*check_token)(void *arg, const request *rq, bytes token, bytes *ret_identity);
 } external_logins;
 

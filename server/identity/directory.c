@@ -44,7 +44,6 @@ struct directory {
     list pending;
     unsigned n_remembered, n_pending, running, waiting;
     co_event thread_freed;
-    bool is_down; /* no server has decided the last check */
 };
 
 static int64_t now_us(const directory *d)
@@ -151,7 +150,6 @@ static int co_fn ask_servers(directory *d, const check *c, err_info *err)
     d->running++;
     const int r = ldap_servers_check(d->servers, buf_view(&c->name), buf_view(&c->password), err);
     d->running--;
-    d->is_down = r == ERR_UNAVAILABLE;
     co_signal(d->tasks->env, &d->thread_freed);
     return r;
 }
@@ -212,7 +210,7 @@ static unsigned pending_for(const directory *d, bytes name)
  * other logins do not wait for it. */
 static int check_room(const directory *d, bytes name, err_info *err)
 {
-    if (d->is_down && d->n_pending)
+    if (d->n_pending && ldap_servers_all_fail(d->servers))
         return err_set(err, ERR_UNAVAILABLE, "The directory is unavailable");
     if (d->n_pending == WAITING_MAX || pending_for(d, name) == PENDING_FOR_NAME_MAX)
         return err_set(err, ERR_UNAVAILABLE, "Too many passwords wait for the directory");

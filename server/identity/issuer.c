@@ -16,6 +16,7 @@ enum {
     WAITING_MAX = 64,
 };
 #define COMMAND_TIMEOUT_S "30"
+#define NO_USABLE_KEY "%s has no key for RS256 or ES256"
 
 struct issuer {
     const config *config;
@@ -78,7 +79,11 @@ static int load_on_pool(void *arg, err_info *err)
 int issuer_check_file(env *e, const config *c, err_info *err)
 {
     load l = {.issuer = &(issuer){.config = c, .tasks = &(background){.env = e}}};
-    const int r = load_on_pool(&l, err);
+    int r = load_on_pool(&l, err);
+    if (r == 0 && !l.keys->n)
+        r = err_set(err, ERR_CONFIG, NO_USABLE_KEY "%s%s", c->jwt_keys_file,
+                    l.keys->n_skipped ? "; skipped " : "",
+                    l.keys->n_skipped ? l.keys->first_skipped : "");
     key_set_unref(l.keys);
     return r;
 }
@@ -90,7 +95,7 @@ service_status issuer_status(const issuer *i, arena *a)
     if (i->failure.code)
         failure = arena_strdup(a, i->failure.text);
     else if (i->keys && !has_keys)
-        failure = arena_printf(a, "%s has no key for RS256 or ES256", source_of(i));
+        failure = arena_printf(a, NO_USABLE_KEY, source_of(i));
     return (service_status){
         .name = i->config->jwt_issuer, .failure = failure, .stops_logins = failure && !has_keys};
 }
@@ -104,8 +109,7 @@ static void log_keys(const issuer *i, const key_set *keys)
     if (keys->n)
         log_info(log, "Loaded %u of the token keys in %s", keys->n, source_of(i));
     else
-        log_warn(log, "No token can log in, because %s has no key for RS256 or ES256",
-                 source_of(i));
+        log_warn(log, "No token can log in, because " NO_USABLE_KEY, source_of(i));
 }
 
 static void use_keys(issuer *i, const load *l)
@@ -176,19 +180,20 @@ static int co_fn await_load(void *arg, err_info *err)
 
 /* ---- checking ---- */
 
-/* Verifies the token's signature with the loaded keys. ERR_NOT_FOUND: its key is unknown. */
+/* Verifies the token's signature with the loaded keys. */
 static int verify(issuer *i, const token *t, err_info *err)
 {
     pthread_mutex_lock(&i->lock);
     key_set *keys = key_set_ref(i->keys);
     pthread_mutex_unlock(&i->lock);
-    const int r = keys ? key_set_verify(keys, i->engine, t, err) : ERR_NOT_FOUND;
+    const int r = keys ? key_set_verify(keys, i->engine, t, err) : ERR_BAD_CREDENTIALS;
     key_set_unref(keys);
     return r;
 }
 
 /* Verifies a JSON Web Token, and returns its identity. It checks the claims before the signature,
- * so that another issuer's token causes no load of the keys. */
+ * so that another issuer's token causes no load of the keys. Any signature that fails causes one,
+ * because some issuers give a new key the old kid. */
 int co_fn issuer_check(issuer *i, const request *rq, bytes text, bytes *ret_identity)
 {
     const config *c = i->config;
@@ -196,12 +201,11 @@ int co_fn issuer_check(issuer *i, const request *rq, bytes text, bytes *ret_iden
     token t;
     err_info why = {0};
     int r = token_read(text, &rules, rq->arena, &t, &why);
-    if (r == 0)
-        r = verify(i, &t, &why);
-    if (r == ERR_NOT_FOUND && (r = env_call_job(rq->env, i->tasks->env, await_load, i, &why)) == 0)
+    if (r == 0 && verify(i, &t, &(err_info){0}) < 0 &&
+        (r = env_call_job(rq->env, i->tasks->env, await_load, i, &why)) == 0)
         r = verify(i, &t, &why);
     if (r < 0)
-        return err_set(rq->err, r == ERR_NOT_FOUND ? ERR_BAD_CREDENTIALS : r, "%s", why.text);
+        return err_set(rq->err, r, "%s", why.text);
     *ret_identity = bytes_str(arena_printf(rq->arena, "jwt:%s#%s", c->jwt_issuer, t.subject));
     return 0;
 }

@@ -28,7 +28,8 @@ json_t *jose_parse_object(bytes text, err_info *err)
         return NULL;
     }
     json_error_t error;
-    json_t *all = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
+    json_t *all = json_loadb((const char *)text.p, text.n,
+                             JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL, &error);
     if (json_is_object(all))
         return all;
     if (all)
@@ -45,4 +46,24 @@ json_t *jose_parse_object(bytes text, err_info *err)
 const char *jose_text(const json_t *object, const char *name)
 {
     return json_string_value(json_object_get(object, name));
+}
+
+bool jose_has(const json_t *object, const char *name)
+{
+    const json_t *value = json_object_get(object, name);
+    return value && !json_is_null(value);
+}
+
+static bool is_text(const json_t *value, const char *text)
+{
+    return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
+}
+
+bool jose_lists(const json_t *object, const char *name, const char *text)
+{
+    const json_t *value = json_object_get(object, name);
+    for (size_t i = 0; i < json_array_size(value); i++)
+        if (is_text(json_array_get(value, i), text))
+            return true;
+    return is_text(value, text);
 }

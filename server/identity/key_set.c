@@ -7,21 +7,14 @@
 #include "server/identity/jose.h"
 
 /* The limits bound the work for one token. */
-enum { KEYS_MAX = 100, MODULUS_BYTES_MIN = 256, MODULUS_BYTES_MAX = 1024, EXPONENT_BYTES_MAX = 8 };
+enum { KEYS_MAX = 100, MODULUS_BITS_MIN = 2048, MODULUS_BITS_MAX = 8192, EXPONENT_BYTES_MAX = 8 };
 
 /* ---- one key; the readers return why it is unusable, or NULL ---- */
-
-/* Whether a member is absent or null. Some serializers write null for a missing member. */
-static bool is_missing(const json_t *object, const char *name)
-{
-    const json_t *value = json_object_get(object, name);
-    return !value || json_is_null(value);
-}
 
 static bool is_missing_or(const json_t *object, const char *name, const char *text)
 {
     const char *given = jose_text(object, name);
-    return given ? strcmp(given, text) == 0 : is_missing(object, name);
+    return given ? strcmp(given, text) == 0 : !jose_has(object, name);
 }
 
 /* Decodes a base64url member as a number without leading zeros. Padding is allowed, because some
@@ -42,7 +35,8 @@ static const char *read_rsa(const json_t *object, arena *a, public_key *ret)
         return "its alg is not RS256";
     if (!n.n || !e.n)
         return "its n or e is not a number in base64url";
-    if (n.n < MODULUS_BYTES_MIN || n.n > MODULUS_BYTES_MAX)
+    const size_t bits = 8 * (n.n - 1) + (size_t)(32 - __builtin_clz(n.p[0]));
+    if (bits < MODULUS_BITS_MIN || bits > MODULUS_BITS_MAX)
         return "it does not have 2048 to 8192 bits";
     if (e.n > EXPONENT_BYTES_MAX || (e.n == 1 && e.p[0] < 3)) /* with 1, anybody could sign */
         return "its exponent is out of range";
@@ -70,10 +64,12 @@ static const char *read_p256(const json_t *object, arena *a, public_key *ret)
 static const char *read_key(const json_t *object, arena *a, issuer_key *ret)
 {
     const char *type = jose_text(object, "kty"), *id = jose_text(object, "kid");
-    if (!id && !is_missing(object, "kid"))
+    if (!id && jose_has(object, "kid"))
         return "its kid is not a string";
-    if (!is_missing_or(object, "use", "sig"))
-        return "its use is not sig";
+    if (!is_missing_or(object, "use", "sig") && !is_missing_or(object, "use", "jwt-svid"))
+        return "its use is not sig or jwt-svid";
+    if (jose_has(object, "key_ops") && !jose_lists(object, "key_ops", "verify"))
+        return "its key_ops lack verify";
     ret->id = id ? arena_strdup(a, id) : NULL;
     if (type && strcmp(type, "RSA") == 0)
         return read_rsa(object, a, &ret->key);
@@ -145,6 +141,6 @@ int key_set_verify(const key_set *s, const signature_engine *engine, const token
             return 0;
         is_known |= k->id || !t->key_id;
     }
-    return is_known ? err_set(err, ERR_BAD_CREDENTIALS, "The token has a wrong signature")
-                    : err_set(err, ERR_NOT_FOUND, "The token is signed with an unknown key (kid)");
+    return err_set(err, ERR_BAD_CREDENTIALS, "The token %s",
+                   is_known ? "has a wrong signature" : "is signed with an unknown key (kid)");
 }

@@ -31,6 +31,5 @@ key_set *key_set_ref(key_set *s);   /* NULL is fine */
 key_set *key_set_unref(key_set *s); /* NULL is fine; returns NULL */
 
 /* Verifies a token's signature. A key verifies only with its own algorithm, and a token without a
- * kid may be signed by any key. ERR_NOT_FOUND: no key has the token's kid. ERR_BAD_CREDENTIALS: the
- * signature is wrong. */
+ * kid may be signed by any key. ERR_BAD_CREDENTIALS: no key of the set has signed it. */
 int key_set_verify(const key_set *s, const signature_engine *engine, const token *t, err_info *err);

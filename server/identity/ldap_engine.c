@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <ldap.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -15,6 +16,7 @@
  * descriptor of the socket, through which another thread can shut the connection down. */
 struct ldap_session {
     ldap_conncb callbacks;
+    atomic_bool has_sent_password;
     pthread_mutex_t lock; /* guards the following members */
     int socket;           /* -1: not connected yet */
     bool interrupted;
@@ -60,6 +62,11 @@ static void session_free(ldap_session *s)
     free(s);
 }
 
+static bool has_sent_password(ldap_session *s)
+{
+    return s->has_sent_password;
+}
+
 static void interrupt(ldap_session *s)
 {
     pthread_mutex_lock(&s->lock);
@@ -98,7 +105,7 @@ static int set_options(LDAP *ld, ldap_session *s, const ldap_check *c, err_info 
         {LDAP_OPT_REFERRALS, LDAP_OPT_OFF},
         {LDAP_OPT_DEREF, &(int){LDAP_DEREF_NEVER}},
         {LDAP_OPT_NETWORK_TIMEOUT, &timeout},
-        {LDAP_OPT_TIMEOUT, &timeout},
+        {LDAP_OPT_TIMEOUT, &(struct timeval){.tv_sec = -1}},
         {LDAP_OPT_CONNECT_CB, &s->callbacks},
         {LDAP_OPT_X_TLS_REQUIRE_CERT, &(int){LDAP_OPT_X_TLS_HARD}},
         {LDAP_OPT_X_TLS_PROTOCOL_MIN, &(int){LDAP_OPT_X_TLS_PROTOCOL_TLS1_2}},
@@ -113,13 +120,28 @@ static int set_options(LDAP *ld, ldap_session *s, const ldap_check *c, err_info 
     return 0;
 }
 
+/* With GnuTLS, libldap ignores LDAP_OPT_X_TLS_PROTOCOL_MIN. */
+static int check_tls_version(LDAP *ld, err_info *err)
+{
+    char *version = NULL; /* such as TLS1.0, TLSv1 or TLSv1.2 */
+    ldap_get_option(ld, LDAP_OPT_X_TLS_VERSION, &version);
+    const char *minor = version ? strchr(version, '.') : NULL;
+    const int r =
+        minor && minor[1] >= '2'
+            ? 0
+            : err_set(err, ERR_UNAVAILABLE, "it offers only %s; enable TLS 1.2 or later on it",
+                      version ? version : "an unknown version of TLS");
+    ldap_memfree(version);
+    return r;
+}
+
 static int connect_securely(LDAP *ld, ldap_session *s, const ldap_check *c, err_info *err)
 {
     int code = ldap_connect(ld);
     if (code == LDAP_SUCCESS && c->start_tls)
         code = ldap_start_tls_s(ld, NULL, NULL);
     if (code == LDAP_SUCCESS && ldap_tls_inplace(ld))
-        return 0;
+        return check_tls_version(ld, err);
     if (s->socket < 0) /* only this thread writes it */
         return err_set(err, ERR_UNAVAILABLE, "cannot connect");
     if (code > 0)
@@ -132,10 +154,61 @@ static int connect_securely(LDAP *ld, ldap_session *s, const ldap_check *c, err_
 
 /* ---- searching and binding ---- */
 
-static int bind_as(LDAP *ld, const char *dn, bytes password)
+/* Returns what Active Directory's message says of an account, or NULL. */
+static const char *explain_subcode(const char *message)
+{
+    static const struct {
+        const char *mark, *reason;
+    } subcodes[] = {{"data 530,", "Login not permitted at this time"},
+                    {"data 531,", "Login not permitted from this machine"},
+                    {"data 532,", "Password expired"},
+                    {"data 533,", "Account disabled"},
+                    {"data 701,", "Account expired"},
+                    {"data 773,", "Password must be changed"},
+                    {"data 775,", "Account locked"}};
+    for (size_t i = 0; message && i < sizeof subcodes / sizeof *subcodes; i++)
+        if (strstr(message, subcodes[i].mark))
+            return subcodes[i].reason;
+    return NULL;
+}
+
+/* Returns what a server's password policy says of an account, or NULL. */
+static const char *explain_policy(LDAP *ld, LDAPControl **controls)
+{
+    LDAPControl *policy = ldap_control_find(LDAP_CONTROL_PASSWORDPOLICYRESPONSE, controls, NULL);
+    LDAPPasswordPolicyError error = PP_noError;
+    if (policy)
+        ldap_parse_passwordpolicy_control(ld, policy, NULL, NULL, &error);
+    return error == PP_noError ? NULL : ldap_passwordpolicy_err2txt(error);
+}
+
+typedef struct bind_result {
+    int code;
+    const char *reason; /* a constant, never the server's own text */
+} bind_result;
+
+static bind_result bind_as(LDAP *ld, const char *dn, bytes password)
 {
     struct berval secret = {password.n, (char *)password.p};
-    return ldap_sasl_bind_s(ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
+    LDAPControl policy = {.ldctl_oid = LDAP_CONTROL_PASSWORDPOLICYREQUEST};
+    LDAPControl *wanted[] = {&policy, NULL}, **controls = NULL;
+    LDAPMessage *answer = NULL;
+    char *message = NULL;
+    int id, verdict = LDAP_OTHER;
+    int code = ldap_sasl_bind(ld, dn, LDAP_SASL_SIMPLE, &secret, wanted, NULL, &id);
+    if (code == LDAP_SUCCESS)
+        code = ldap_result(ld, id, LDAP_MSG_ALL, NULL, &answer) == LDAP_RES_BIND
+                   ? ldap_parse_result(ld, answer, &verdict, NULL, &message, NULL, &controls, 0)
+                   : LDAP_SERVER_DOWN;
+    bind_result result = {code == LDAP_SUCCESS ? verdict : code, explain_policy(ld, controls)};
+    if (!result.reason)
+        result.reason = explain_subcode(message);
+    if (!result.reason)
+        result.reason = ldap_err2string(result.code);
+    ldap_controls_free(controls);
+    ldap_memfree(message);
+    ldap_msgfree(answer);
+    return result;
 }
 
 /* Whether the result of a bind refuses the account. Some servers report a locked or disabled
@@ -188,10 +261,10 @@ static int find_entry(LDAP *ld, const ldap_check *c, char **ret_dn, err_info *er
 {
     enum { ENTRIES_MAX = 2 };
     if (c->search_dn && *c->search_dn) {
-        const int code = bind_as(ld, c->search_dn, bytes_str(c->search_password));
-        if (code != LDAP_SUCCESS)
-            return err_set(err, is_refusal(code) ? ERR_UNAUTHORIZED : ERR_UNAVAILABLE,
-                           "the bind as search_dn failed: %s", ldap_err2string(code));
+        const bind_result bound = bind_as(ld, c->search_dn, bytes_str(c->search_password));
+        if (bound.code != LDAP_SUCCESS)
+            return err_set(err, is_refusal(bound.code) ? ERR_UNAUTHORIZED : ERR_UNAVAILABLE,
+                           "the bind as search_dn failed: %s", bound.reason);
     }
     char *filter autofree = filter_for(c->filter, c->name);
     char *attributes[] = {LDAP_NO_ATTRS, NULL};
@@ -205,13 +278,16 @@ static int find_entry(LDAP *ld, const ldap_check *c, char **ret_dn, err_info *er
 
 /* Binds as the entry with the password. An empty password is refused without a bind, because a
  * server may accept it as an anonymous one. */
-static int check_password(LDAP *ld, const char *dn, bytes password, err_info *err)
+static int check_password(LDAP *ld, ldap_session *s, const char *dn, bytes password, err_info *err)
 {
-    const int code = password.n ? bind_as(ld, dn, password) : LDAP_INVALID_CREDENTIALS;
-    if (is_refusal(code))
+    if (!password.n)
+        return err_set(err, ERR_BAD_CREDENTIALS, "The password is empty");
+    s->has_sent_password = true;
+    const bind_result bound = bind_as(ld, dn, password);
+    if (is_refusal(bound.code))
         return err_set(err, ERR_BAD_CREDENTIALS, "The directory refused the password: %s",
-                       ldap_err2string(code));
-    return code == LDAP_SUCCESS ? 0 : fail(err, "the bind failed", code);
+                       bound.reason);
+    return bound.code == LDAP_SUCCESS ? 0 : fail(err, "the bind failed", bound.code);
 }
 
 static int check(ldap_session *s, const ldap_check *c, err_info *err)
@@ -229,7 +305,7 @@ static int check(ldap_session *s, const ldap_check *c, err_info *err)
     if (r == 0)
         r = find_entry(ld, c, &dn, err);
     if (r == 0)
-        r = check_password(ld, dn, c->password, err);
+        r = check_password(ld, s, dn, c->password, err);
     ldap_memfree(dn);
     ldap_unbind_ext_s(ld, NULL, NULL);
     return r;
@@ -238,4 +314,5 @@ static int check(ldap_session *s, const ldap_check *c, err_info *err)
 const ldap_engine ilion_ldap_engine = {.session_new = session_new,
                                        .session_free = session_free,
                                        .check = check,
+                                       .has_sent_password = has_sent_password,
                                        .interrupt = interrupt};

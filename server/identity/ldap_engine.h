@@ -20,8 +20,8 @@ typedef struct ldap_check {
     const char *truststore;                  /* a PEM file */
     const char *search_dn, *search_password; /* NULL or empty: the search is anonymous */
     const char *base, *filter;               /* {0} in the filter stands for the name */
-    int64_t timeout_ms;                      /* for connecting, and for each answer */
-    bytes name, password;                    /* an empty password is refused after the search */
+    int64_t timeout_ms;   /* for connecting; only an interrupt ends other waits */
+    bytes name, password; /* an empty password is refused after the search */
 } ldap_check;
 
 typedef struct ldap_engine {
@@ -32,6 +32,8 @@ typedef struct ldap_engine {
      * ERR_UNAUTHORIZED: it refuses the bind as search_dn.
      * ERR_UNAVAILABLE: any other failure. No message contains a password. */
     int (*check)(ldap_session *s, const ldap_check *c, err_info *err);
+    /* Whether the check has begun the bind as the name's entry. Any thread. */
+    bool (*has_sent_password)(ldap_session *s);
     /* Makes the check fail at once, or as soon as it has a connection. */
     void (*interrupt)(ldap_session *s);
 } ldap_engine;

@@ -5,9 +5,15 @@
 #include <sys/param.h>
 
 #include "base/alloc.h"
+#include "config/identity.h"
 #include "server/identity/ldap_engine.h"
 
-enum { FIRST_PAUSE_S = 60, LONGEST_PAUSE_S = 1800 };
+enum {
+    FIRST_PAUSE_S = 60,
+    LONGEST_PAUSE_S = 1800,
+    VERDICT_PATIENCE_US = 20000000, /* beyond the timeout, for a server that has the password */
+    PASSWORD_FILE_BYTES_MAX = 65536,
+};
 
 typedef struct ldap_server {
     char *url;
@@ -21,6 +27,8 @@ struct ldap_servers {
     const config *config;
     background *tasks;
     const ldap_engine *engine;
+    char *search_password;
+    bool is_file_unusable;  /* search_password_file was, at its last read */
     bool is_account_proven; /* a server has accepted search_dn, and none has refused it since */
     size_t n, preferred;
     ldap_server at[];
@@ -35,6 +43,7 @@ typedef struct attempt {
     ldap_server *server;
     ldap_session *session;
     ldap_check check;
+    char *search_password; /* a copy, because the file may change meanwhile */
     err_info err;
     int result;
     bool has_ended, is_abandoned;
@@ -53,12 +62,12 @@ static attempt *attempt_new(ldap_servers *s, ldap_server *server, bytes name, by
                              .start_tls = c->ldap_use_tls,
                              .truststore = c->ldap_truststore,
                              .search_dn = c->ldap_search_dn,
-                             .search_password = c->ldap_search_password,
                              .base = c->ldap_search_base,
                              .filter = c->ldap_search_filter,
                              .timeout_ms = c->ldap_timeout_ms,
                              .name = bytes_of(a->credentials, name.n),
                              .password = bytes_of(a->credentials + name.n, password.n)}};
+    a->check.search_password = a->search_password = xstrdup(s->search_password);
     memcpy(a->credentials, name.p, name.n);
     memcpy(a->credentials + name.n, password.p, password.n);
     co_event_init(&a->ended);
@@ -69,6 +78,7 @@ static void attempt_free(attempt *a)
 {
     a->servers->engine->session_free(a->session);
     explicit_bzero(a->credentials, a->check.name.n + a->check.password.n);
+    free(a->search_password);
     free(a);
 }
 
@@ -92,16 +102,25 @@ static void co_fn run_attempt(void *arg)
     attempt_free(a);
 }
 
+static void co_fn await_attempt(attempt *a, int64_t deadline)
+{
+    background *tasks = a->servers->tasks;
+    while (!a->has_ended && env_mono_us(tasks->env) < deadline)
+        if (!background_wait_for(tasks, &a->ended, deadline))
+            break;
+}
+
 /* Runs an attempt and takes ownership of it. Returns the engine's result, or ERR_UNAVAILABLE after
- * ldap_options.timeout. */
+ * ldap_options.timeout. Some servers delay a refusal on purpose. It is worth waiting for, because
+ * every further bind with that password would count against the person's account. */
 static int co_fn run_with_timeout(attempt *a, err_info *err)
 {
     background *tasks = a->servers->tasks;
     const int64_t deadline = env_mono_us(tasks->env) + a->check.timeout_ms * 1000;
     background_spawn(tasks, run_attempt, a);
-    while (!a->has_ended && env_mono_us(tasks->env) < deadline)
-        if (!background_wait_for(tasks, &a->ended, deadline))
-            break;
+    await_attempt(a, deadline);
+    if (a->servers->engine->has_sent_password(a->session))
+        await_attempt(a, deadline + VERDICT_PATIENCE_US);
     if (a->has_ended) {
         const int r = a->result < 0 ? err_set(err, a->result, "%s", a->err.text) : 0;
         attempt_free(a);
@@ -172,12 +191,51 @@ static int co_fn ask(ldap_servers *s, ldap_server *server, bytes name, bytes pas
     return r;
 }
 
+/* ---- the password of search_dn ---- */
+
+static void use_search_password(ldap_servers *s, const char *password)
+{
+    if (strcmp(password, s->search_password) == 0)
+        return;
+    log_info(s->tasks->env->log, "Loaded a new password from ldap_options.search_password_file");
+    free(s->search_password);
+    s->search_password = xstrdup(password);
+    s->is_account_proven = false;
+    ldap_servers_forget(s);
+}
+
+/* Reads search_password_file again. An unusable file may be in the middle of a rewrite, so it
+ * leaves the last password in use. */
+static void co_fn reload_search_password(ldap_servers *s)
+{
+    const char *path = s->config->ldap_search_password_file;
+    if (!path || !*path)
+        return;
+    arena a;
+    arena_init_shared(&a, 1024);
+    bytes text;
+    err_info why = {0};
+    const bool is_usable =
+        env_read_file(s->tasks->env, path, PASSWORD_FILE_BYTES_MAX, &a, &text, &why) == 0 &&
+        config_parse_search_password(text, path, &text, &why) == 0;
+    if (is_usable)
+        use_search_password(s, arena_str(&a, text));
+    else if (!s->is_file_unusable)
+        log_warn(
+            s->tasks->env->log,
+            "Failed to load ldap_options.search_password_file; the old password stays in use: %s",
+            why.text);
+    s->is_file_unusable = !is_usable;
+    arena_done(&a);
+}
+
 /* ---- all servers ---- */
 
 /* Checks a name and a password against the LDAP servers in turn. A refusal of search_dn ends the
  * check, so that no check causes more than one failed bind. */
 int co_fn ldap_servers_check(ldap_servers *s, bytes name, bytes password, err_info *err)
 {
+    reload_search_password(s);
     const size_t first = s->preferred;
     ldap_server *server = &s->at[first];
     err_info why = {0};
@@ -201,6 +259,7 @@ int co_fn ldap_servers_check(ldap_servers *s, bytes name, bytes password, err_in
 void co_fn ldap_servers_probe(ldap_servers *s)
 {
     err_info ignored = {0};
+    reload_search_password(s);
     for (ldap_server *server = s->at; server < s->at + s->n; server++)
         if (server->failure.code && is_due(s, server) && !background_is_stopping(s->tasks))
             ask(s, server, BYTES_LIT("ilion-probe"), BYTES_EMPTY, &ignored);
@@ -217,17 +276,22 @@ void ldap_servers_forget(ldap_servers *s)
         s->at[i].pause_s = s->at[i].resumes_us = 0;
 }
 
+bool ldap_servers_all_fail(const ldap_servers *s)
+{
+    for (size_t i = 0; i < s->n; i++)
+        if (!s->at[i].failure.code)
+            return false;
+    return true;
+}
+
 void ldap_servers_list(const ldap_servers *s, arena *a, service_statuses *to)
 {
-    bool all_fail = true;
-    for (size_t i = 0; i < s->n; i++)
-        all_fail &= s->at[i].failure.code != 0;
     for (const ldap_server *server = s->at; server < s->at + s->n; server++)
         *array_add(a, to->at, to->n) = (service_status){
             .is_directory = true,
             .name = arena_strdup(a, server->url),
             .failure = server->failure.code ? arena_strdup(a, server->failure.text) : NULL,
-            .stops_logins = all_fail};
+            .stops_logins = ldap_servers_all_fail(s)};
 }
 
 /* ---- life cycle ---- */
@@ -241,6 +305,7 @@ int ldap_servers_open(const config *c, background *tasks, ldap_servers **ret, er
                        dlerror());
     ldap_servers *s = xzalloc(sizeof *s + c->ldap_hosts.n * sizeof *s->at);
     *s = (ldap_servers){.config = c, .tasks = tasks, .engine = engine, .n = c->ldap_hosts.n};
+    s->search_password = xstrdup(c->ldap_search_password ? c->ldap_search_password : "");
     for (size_t i = 0; i < s->n; i++) {
         const char *host = c->ldap_hosts.p[i];
         s->at[i].url = xprintf(strchr(host, ':') ? "%s://[%s]:%d" : "%s://%s:%d",
@@ -252,8 +317,11 @@ int ldap_servers_open(const config *c, background *tasks, ldap_servers **ret, er
 
 ldap_servers *ldap_servers_free(ldap_servers *s)
 {
-    for (size_t i = 0; s && i < s->n; i++)
+    if (!s)
+        return NULL;
+    for (size_t i = 0; i < s->n; i++)
         free(s->at[i].url);
+    free(s->search_password);
     free(s);
     return NULL;
 }

@@ -20,5 +20,7 @@ typedef struct token {
 } token;
 
 /* Parses a token, and checks its claims against the rules. The result points into the text and the
- * arena. Fails with ERR_BAD_CREDENTIALS, and a message that quotes no part of the text. */
+ * arena. White space around the token is ignored. ERR_INVALID: the text does not begin with a
+ * token's header, so it may be a password. ERR_BAD_CREDENTIALS: the token is refused. No message
+ * quotes a part of the text. */
 int token_read(bytes text, const token_rules *rules, arena *a, token *ret, err_info *err);

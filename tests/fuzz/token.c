@@ -38,7 +38,8 @@ static void check_token(bytes text, const key_set *keys, arena *a)
     token t;
     err_info err = {0};
     int r = token_read(text, &rules, a, &t, &err);
-    must(r == 0 ? *t.subject && t.signed_part.n < text.n : r == ERR_BAD_CREDENTIALS && *err.text);
+    must(r == 0 ? *t.subject && t.signed_part.n < text.n
+                : (r == ERR_BAD_CREDENTIALS || r == ERR_INVALID) && *err.text);
     if (r == 0 && keys)
         must(key_set_verify(keys, &ilion_signature_engine, &t, &err) == 0 || *err.text);
 }

@@ -16,11 +16,13 @@ from admin_client import ROOT_LOGIN, ask, nodetool
 from browser import log_in
 from certificates import CQLSH, make_certificate
 from external_logins import (ACCEPTED, REFUSED, UNDECIDED, audited_logins, await_log, bind, check_config, everywhere,
-                             failing_services, libraries, logged_reason, over_cql, over_http, over_thrift, running, superuser)
+                             failing_services, libraries, logged_reason, over_cql, over_http, over_thrift, running, superuser,
+                             yaml_map)
 from logins import LOCAL, PERMISSIONS, Greeted, login, rows, whole_log
 from preloading import preloaded
 from role_client import CHEAP_HASH, RoleClient
-from slapd import MANAGER_PASSWORD, PEOPLE, Slapd, password_of
+from slapd import BASE, MANAGER_PASSWORD, PEOPLE, Slapd, password_of
+from tokens import AUDIENCE, ISSUER, Key, publish
 from waiting import eventually
 
 pytest_plugins = ['browser']
@@ -174,7 +176,7 @@ def test_the_name_is_escaped(node, directory):
 
 
 def test_odd_names_are_refused(node):
-    for name in b'\xff\xfe', b'x' * 7000, b'ANN':
+    for name in b'\xff\xfe', b'x' * 7000, b'ann ':
         assert over_cql(node, name, ANN[1]) == REFUSED
     for name in '', 'ann\0':
         assert over_thrift(node, name, ANN[1]) == REFUSED
@@ -200,6 +202,131 @@ def test_referrals_are_not_followed(node, directory, person):
         other.setblocking(False)
         with pytest.raises(BlockingIOError):
             other.accept()
+
+
+def test_the_log_names_a_missing_identity(node):
+    assert "identity 'ldap:Forgotten' is not bound" in logged_reason(node, 'Forgotten', ANN[1])
+
+
+def test_a_token_never_goes_to_the_directory(directory, tmp_path):
+    key = Key('a')
+    publish(tmp_path / 'keys', key)
+    directory.add('tom')
+    with running(directory.options() + yaml_map('jwt_options', issuer=ISSUER, audience=AUDIENCE, keys_file=tmp_path / 'keys'),
+                 SECRETS) as node:
+        for identity in 'ldap:tom', f'jwt:{ISSUER}#shop':
+            bind(node, identity, 'tom')
+        assert everywhere(node, 'tom', key.token()) == ACCEPTED
+        for token in key.token(exp=1), key.token(sub='other'), key.token(iss='other'), key.token()[:70]:
+            assert over_cql(node, 'tom', token) == REFUSED
+        assert directory.binds('tom') == 0
+        assert everywhere(node, 'tom', password_of('tom')) == ACCEPTED
+        directory.set('tom', userPassword='three.short.words')
+        assert over_cql(node, 'tom', 'three.short.words') == ACCEPTED
+        assert "identity 'ldap:forgotten' is not bound" in logged_reason(node, 'forgotten', ANN[1])
+
+
+# ---- letter case ----
+
+def role_of(node, name, password):
+    with RoleClient(node, name, password) as client:
+        return client.refusal('SELECT * FROM system_auth.roles').partition('User ')[2].split()[0]
+
+
+def store_identity(node, identity, role):
+    """Stores a second spelling, as 0.8.0 or a migration may have."""
+    with superuser(node) as admin:
+        admin.execute(f'CREATE ROLE IF NOT EXISTS {role} WITH LOGIN = true')
+        admin.execute(f"INSERT INTO system_auth.identity_to_role (identity, role) VALUES ('{identity}', '{role}')")
+
+
+def test_a_name_matches_in_any_letter_case(node, directory):
+    directory.add('zoe', uid='zoë')
+    bind(node, 'ldap:Zoë', 'zoe')
+    password = password_of('zoe')
+    assert {everywhere(node, name, password) for name in ('Zoë', 'zoë', 'ZOË')} == {ACCEPTED}
+    assert directory.binds('zoe') == 1
+    eventually(lambda: {identity for _, role, identity in audited_logins(node) if role == 'zoe'} == {'ldap:Zoë'})
+    with superuser(node) as admin:
+        assert 'ldap:Zoë already exists' in admin.refusal("ADD IDENTITY 'ldap:zoë' TO ROLE ann")
+        admin.execute("ADD IDENTITY IF NOT EXISTS 'ldap:zoë' TO ROLE ann")
+        assert role_of(node, 'zoë', password) == 'zoe'
+        for identity in 'cn:zoe', 'cn:Zoe':
+            admin.execute(f"ADD IDENTITY '{identity}' TO ROLE zoe")
+        store_identity(node, 'ldap:ZOË', 'zoe')
+        admin.execute("DROP IDENTITY IF EXISTS 'ldap:zoë'")
+    assert {over_cql(node, name, password) for name in ('Zoë', 'ZOË')} == {REFUSED}
+
+
+def test_spellings_with_different_roles_keep_them(node, person):
+    password = person('uma')[1]
+    store_identity(node, 'ldap:UMA', 'payroll')
+    assert [role_of(node, name, password) for name in ('uma', 'UMA')] == ['uma', 'payroll']
+    assert 'are bound to different roles' in logged_reason(node, 'Uma', password)
+    with driver.connected(node, auth_provider=PlainTextAuthProvider(*ROOT_LOGIN)) as admin:
+        warning, = admin.execute("DROP IDENTITY 'ldap:UMA'").response_future.warnings
+    assert "can still log in, because 'ldap:uma' is bound to uma" in warning
+    assert role_of(node, 'UMA', password) == 'uma'
+
+
+def test_another_spelling_does_not_bypass_a_stored_password(node, directory):
+    directory.add('vic')
+    bind(node, 'ldap:vic', 'visitors')
+    with superuser(node) as admin:
+        admin.execute(f"CREATE ROLE vic WITH LOGIN = true AND HASHED PASSWORD = '{CHEAP_HASH}'")
+    assert {over_cql(node, name, password_of('vic')) for name in ('vic', 'Vic')} == {REFUSED}
+    assert directory.binds('vic') == 0
+
+
+def test_a_directory_that_tells_spellings_apart(directory):
+    directory.add('upper', uid='WES')
+    directory.add('lower', uid='wes')
+    with node_with(directory, user_search_filter='(uid:caseExactMatch:={0})') as node:
+        bind(node, 'ldap:wes', 'wes')
+        assert [over_cql(node, 'WES', password_of(entry)) for entry in ('upper', 'lower')] == [REFUSED, ACCEPTED]
+
+
+# ---- refusals ----
+
+@pytest.fixture(scope='module')
+def strict(tmp_path_factory):
+    """A directory with a password policy, whose entries can also prescribe the answer to their bind."""
+    with Slapd(tmp_path_factory.mktemp('slapd'), f'''\
+moduleload ppolicy
+moduleload retcode
+overlay ppolicy
+ppolicy_default "cn=policy,{BASE}"
+ppolicy_use_lockout
+overlay retcode
+retcode-parent "ou=none,{BASE}"
+retcode-indir on
+''') as server:
+        server.change(f'dn: cn=policy,{BASE}\nobjectClass: device\nobjectClass: pwdPolicy\npwdAttribute: userPassword\n'
+                      'pwdLockout: TRUE\npwdMaxFailure: 1\n')
+        yield server
+
+
+def add_refused(directory, name, **answer):
+    directory.add(name)
+    directory.set(name, objectClass='inetOrgPerson\nerrAuxObject', errCode=49, errOp='bind', **answer)
+
+
+def test_the_log_says_why_an_account_is_refused(strict):
+    strict.add('ann')
+    add_refused(strict, 'bob', errText='80090308: LdapErr: secret-of-bob, AcceptSecurityContext error, data 533, v4563')
+    with node_with(strict) as node:
+        bind(node, 'ldap:bob', 'bob')
+        assert 'Account disabled' in logged_reason(node, 'bob', 'a')
+        assert 'Invalid credentials' in logged_reason(node, 'ann', 'a')
+        assert 'Account locked' in logged_reason(node, *ANN)
+
+
+def test_a_delayed_refusal_causes_one_bind(strict):
+    add_refused(strict, 'sam', errSleepTime=1)
+    with node_with(strict, server_host='127.0.0.1, 127.0.0.1', timeout='700ms') as node:
+        bind(node, 'ldap:sam', 'sam')
+        eventually(lambda: over_cql(node, 'sam', 'a') == REFUSED)
+        assert everywhere(node, 'sam', 'a') == REFUSED and strict.binds('sam') == 1
 
 
 # ---- remembered verdicts ----
@@ -251,6 +378,13 @@ def test_no_password_goes_to_an_unverified_server(directory, tmp_path, fault):
         binds = directory.log().count(' BIND ')
         assert 'truststore_path' in logged_reason(node, *ANN, UNDECIDED)
         assert directory.log().count(' BIND ') == binds
+
+
+def test_no_password_goes_over_an_old_version_of_tls(tmp_path):
+    with Slapd(tmp_path, 'TLSCipherSuite NORMAL:-VERS-ALL:+VERS-TLS1.1\n') as old, node_with(old) as node:
+        binds = old.log().count(' BIND ')
+        assert 'enable TLS 1.2' in logged_reason(node, *ANN, UNDECIDED)
+        assert old.log().count(' BIND ') == binds
 
 
 # ---- outages ----
@@ -343,13 +477,13 @@ def test_a_refused_search_dn_is_not_tried_for_each_login(directory):
         reason, = failing_services(node)[1]
         assert reason['level'] == 'critical' and 'search_dn failed: Invalid credentials' in reason['evidence']
         assert 'secret-of-' not in str(reason)
-        directory.change(f'dn: cn=service,{PEOPLE}\nchangetype: modify\nreplace: userPassword\nuserPassword: secret-of-tomorrow\n')
+        directory.set('service', userPassword='secret-of-tomorrow')
         assert nodetool(node, '-u', 'cassandra', '-pw', 'cassandra', 'invalidatecredentialscache').returncode == 0
         assert everywhere(node, *ANN) == ACCEPTED
 
 
 def test_an_outage_is_reported_until_it_ends(node, directory, person):
-    credentials = person('max')
+    credentials, others = person('max'), [person(f'back{i}') for i in range(4)]
     assert everywhere(node, *person('may')) == ACCEPTED and failing_services(node) == ([], [])
     with directory.stopped():
         assert over_cql(node, *credentials) == UNDECIDED
@@ -357,6 +491,11 @@ def test_an_outage_is_reported_until_it_ends(node, directory, person):
         shown = nodetool(node, '-u', 'cassandra', '-pw', 'cassandra', 'diagnose').stdout
         assert 'CRITICAL (directory_failing)' in shown and 'cannot connect' in shown
     eventually(lambda: failing_services(node) == ([], []))  # without a login by the directory
+    with contextlib.ExitStack() as stack:
+        with directory.frozen():  # so that the logins overlap
+            waiting = [stack.enter_context(Greeted(node)).offer(*other) for other in others]
+            assert everywhere(node, *ROOT_LOGIN) == ACCEPTED
+        assert [c.outcome() for c in waiting] == [None] * len(waiting)
 
 
 @pytest.mark.parametrize('options, reason', [({'search_password': 'secret-of-nobody'}, 'search_dn failed: Invalid credentials'),
@@ -401,12 +540,27 @@ def test_the_check_of_the_configuration_reads_the_truststore(directory, tmp_path
     assert checked.returncode == 0 and 'until ldap_options.truststore_path is fixed' in checked.stderr
 
 
-@pytest.mark.parametrize('encoding, end', [('utf-8', ''), ('utf-8-sig', '\r\n')])
+@pytest.mark.parametrize('encoding, end', [('utf-8', ''), ('utf-8-sig', '\r\n \t\r\n')])
 def test_the_search_password_comes_from_a_file(directory, tmp_path, encoding, end):
     path = tmp_path / 'password'
     path.write_bytes((MANAGER_PASSWORD + end).encode(encoding))
     with node_with(directory, search_password=None, search_password_file=str(path)) as node:
         assert everywhere(node, *ANN) == ACCEPTED
+
+
+def test_a_new_search_password_needs_no_restart(directory, tmp_path):
+    directory.add('rotated')
+    path = tmp_path / 'password'
+    path.write_text(password_of('rotated'))
+    with node_with(directory, search_dn=f'cn=rotated,{PEOPLE}', search_password=None, search_password_file=path,
+                   credentials_validity='0s') as node:
+        path.write_text('')
+        assert everywhere(node, *ANN) == ACCEPTED
+        assert whole_log(node).count('the old password stays in use') == 1
+        directory.set('rotated', userPassword='secret-of-today')
+        assert over_cql(node, *ANN) == UNDECIDED
+        path.write_text('secret-of-today\n')
+        assert over_cql(node, *ANN) == ACCEPTED
 
 
 def test_the_search_password_is_hidden(node):

@@ -1,8 +1,13 @@
 """Logins with a JSON Web Token as the password (docs/operate/external-logins.md)."""
+import concurrent.futures
 import contextlib
 import hmac
 import json
 import os
+import pty
+import signal
+import subprocess
+import termios
 import time
 
 import pytest
@@ -12,14 +17,15 @@ from cryptography.hazmat.primitives import serialization
 
 import audit_files
 import driver
-from admin_client import ROOT_LOGIN, nodetool
+from admin_client import ROOT_LOGIN, nodetool, nodetool_command
+from certificates import CQLSH
 from conftest import ROOT
 from external_logins import (ACCEPTED, REFUSED, UNDECIDED, audited_logins, await_log, bind, check_config, everywhere,
                              failing_services, logged_reason, over_cql, over_thrift, replicate_roles, running, superuser, yaml_map)
 from logins import LOCAL, PERMISSIONS, Greeted, login, rows, whole_log
 from rings import SOON_SURE, a_ring
 from role_client import RoleClient
-from tokens import AUDIENCE, ISSUER, Key, claims, encoded, publish
+from tokens import AUDIENCE, ISSUER, Key, claims, encoded, number, publish
 from waiting import eventually
 
 EC, RSA, FOREIGN = Key('ec'), Key('rsa', 'RS256'), Key('ec')
@@ -40,7 +46,8 @@ def node_with(**changes):
 @pytest.fixture(scope='module')
 def node(tmp_path_factory):
     path = tmp_path_factory.mktemp('keys') / 'keys.json'
-    publish(path, RSA.public(kid='encrypts', use='enc'), {'kty': 'oct', 'k': 'c2VjcmV0'}, EC, {**RSA.public(), 'use': None})
+    publish(path, RSA.public(kid='encrypts', use='enc'), {'kty': 'oct', 'k': 'c2VjcmV0'},
+            EC.public(use='jwt-svid', key_ops=['verify']), {**RSA.public(), 'use': None})
     with node_with(keys_file=path) as started:
         await_log(started, 'Loaded 2 of the token keys')
         yield started
@@ -56,6 +63,8 @@ def keys(tmp_path):
 def test_good_tokens(node):
     for token in (EC.token(), RSA.token(), EC.sign(claims(), kid=None), RSA.sign(claims(), kid=None),
                   EC.token(aud=['other', AUDIENCE]), EC.token(exp=time.time() + 3600.5, nbf=int(time.time()) + 30),
+                  EC.token() + '\r\n', EC.token(serial=2 ** 64), EC.token(iss=ISSUER.removeprefix('https://')),
+                  EC.sign(claims(), typ='JWT'), EC.sign(claims(), typ='application/AT+JWT'),
                   EC.token(access={f'client{i}': {'roles': ['[[']} for i in range(100)})):
         assert everywhere(node, 'shop', token) == ACCEPTED
     with RoleClient(node, 'shop', EC.token()) as shop:
@@ -75,11 +84,16 @@ def with_part(token, at, part):
     return '.'.join(parts)
 
 
-MALFORMED, WRONG_SIGNATURE = 'not a well-formed token', 'wrong signature'
+MALFORMED = 'is malformed'
 BAD = {
     'expired': (lambda: EC.token(exp=int(time.time()) - 1), 'has expired'),
     'no expiry': (lambda: EC.token(exp=None), 'no expiry'),
     'expiry as text': (lambda: EC.token(exp='9999999999'), 'no expiry'),
+    'expiry in milliseconds': (lambda: EC.token(exp=int(time.time()) * 1000), 'not in seconds'),
+    'logout token': (lambda: EC.sign(claims(), typ='logout+jwt'), '(typ)'),
+    'logout token without a type': (lambda: EC.token(events={'http://schemas.openid.net/event/backchannel-logout': {}}), '(events)'),
+    'bound to a key': (lambda: EC.token(cnf={'jkt': 'a'}), '(cnf)'),
+    'issuer with another scheme': (lambda: EC.token(iss=ISSUER.replace('https', 'http')), '(iss)'),
     'early': (lambda: EC.token(nbf=int(time.time()) + 3000), 'not valid yet'),
     'other issuer': (lambda: EC.token(iss=ISSUER + '/'), '(iss)'),
     'no issuer': (lambda: EC.token(iss=None), '(iss)'),
@@ -90,19 +104,12 @@ BAD = {
     'zero byte in the subject': (lambda: EC.token(sub='shop\0x'), MALFORMED),
     'unsigned': (lambda: f"{encoded({'alg': 'none'})}.{encoded(claims())}.", 'not signed with'),
     'HMAC': (keyed_by_the_public_key, 'not signed with'),
-    'algorithm of another key': (lambda: RSA.sign(claims(), alg='ES256'), WRONG_SIGNATURE),
-    'kid of another key': (lambda: EC.sign(claims(), kid='rsa'), WRONG_SIGNATURE),
-    'foreign key': (FOREIGN.token, WRONG_SIGNATURE),
-    'key in the header': (lambda: FOREIGN.sign(claims(), kid=None, jwk=FOREIGN.public()), WRONG_SIGNATURE),
-    'changed claims': (lambda: with_part(RSA.token(sub='other'), 1, encoded(claims())), WRONG_SIGNATURE),
-    'empty signature': (lambda: with_part(RSA.token(), 2, ''), WRONG_SIGNATURE),
-    'signature of zeros': (lambda: with_part(EC.token(), 2, encoded(bytes(64))), WRONG_SIGNATURE),
     'extension': (lambda: EC.sign(claims(), crit=['b64']), '(crit)'),
     'repeated claim': (lambda: EC.sign(json.dumps(claims()).replace('{', '{"sub": "other", ').encode()), MALFORMED),
     'deep nesting': (lambda: EC.sign(b'{"a":' + b'[' * 2000 + b']' * 2000 + b'}'), MALFORMED),
     'four parts': (lambda: EC.token() + '.AA', MALFORMED),
-    'white space': (lambda: EC.token() + '\n', MALFORMED),
-    'password': (lambda: 'a', MALFORMED),
+    'white space': (lambda: EC.token() + ' AA', MALFORMED),
+    'password': (lambda: 'a', 'is not a token'),
 }
 
 
@@ -111,6 +118,16 @@ def test_bad_tokens(node, case):
     make, reason = BAD[case]
     assert everywhere(node, 'shop', make()) == REFUSED
     assert reason in logged_reason(node, 'shop', make())
+
+
+def test_wrong_signatures(node):
+    """They are sent together, because each waits for a load of the keys."""
+    tokens = [RSA.sign(claims(), alg='ES256'), EC.sign(claims(), kid='rsa'), FOREIGN.token(),
+              FOREIGN.sign(claims(), kid=None, jwk=FOREIGN.public()), with_part(RSA.token(sub='other'), 1, encoded(claims())),
+              with_part(RSA.token(), 2, ''), with_part(EC.token(), 2, encoded(bytes(64)))]
+    with concurrent.futures.ThreadPoolExecutor(len(tokens)) as pool:
+        assert set(pool.map(lambda token: decided(node, token), tokens)) == {REFUSED}
+    await_log(node, 'wrong signature')
 
 
 def test_the_subject_must_be_bound_to_the_name(node):
@@ -136,6 +153,33 @@ def test_large_tokens(node, make_node, tmp_path):
     assert 'User shop has no' in nodetool(node, '-u', 'shop', '-pwf', tmp_path / 'token', 'status').stderr
     assert 'exceeds the 32768 bytes' in login(node, 'shop', 'x' * 33000)[1]
     assert 'exceeds the 8192 bytes' in login(make_node(config=PERMISSIONS), 'shop', large)[1]
+
+
+def typed_at_the_prompt(command, keys):
+    """Returns the program's exit status and what it has shown."""
+    terminal, tty = pty.openpty()
+    with open(terminal, 'r+b', 0) as screen, open(tty, 'rb') as device, \
+            subprocess.Popen(command, stdin=tty, stdout=tty, stderr=tty, start_new_session=True) as tool:
+        mode = termios.tcgetattr(device)
+        shown = b''
+        while b'Password: ' not in shown:
+            shown += screen.read(1000)
+        os.write(terminal, keys.encode())
+        tool.wait()
+        assert termios.tcgetattr(device) == mode
+        os.write(tty, b'the end')
+        while b'the end' not in shown:
+            shown += screen.read(1000)
+    return tool.returncode, shown.decode()
+
+
+@pytest.mark.parametrize('tool', ['nodetool', 'cqlsh'])
+def test_a_large_token_at_the_prompt(node, tool):
+    command = (nodetool_command(node, '-u', 'shop', 'status') if tool == 'nodetool'
+               else [CQLSH, node.host, str(node.native_port), '-u', 'shop', '-e', 'SELECT * FROM system_auth.roles'])
+    shown = typed_at_the_prompt(command, f"a line\x15word \x17{RSA.token(groups='g' * 6000)}é\x7f\r")[1]
+    assert 'User shop has no' in shown and 'eyJ' not in shown
+    assert typed_at_the_prompt(command, '\x03')[0] == -signal.SIGINT
 
 
 def provider_of_the_manual(path):
@@ -180,6 +224,14 @@ def test_an_unknown_key_causes_one_load(keys, tmp_path):
                 c.answer()
         assert decided(node, RSA.token()) == ACCEPTED
         assert len((tmp_path / 'loads').read_text()) < len(tokens) / 2
+
+
+def test_a_new_key_may_have_the_old_kid(keys):
+    publish(keys, EC)
+    with node_with(keys_file=keys) as node:
+        assert decided(node, EC.token()) == ACCEPTED
+        publish(keys, FOREIGN)
+        assert decided(node, FOREIGN.token()) == ACCEPTED
 
 
 def test_a_login_is_undecided_while_the_roles_cannot_be_read(keys):
@@ -240,16 +292,18 @@ def test_a_failing_command():
 def test_the_check_of_the_configuration_reads_the_keys(keys):
     checked = check_config(options(keys_file=keys))
     assert checked.returncode == 0 and 'until jwt_options.keys_file is fixed' in checked.stderr
+    publish(keys, RSA.public(alg='PS256'))
+    assert 'skipped key 1, because its alg is not RS256' in check_config(options(keys_file=keys)).stderr
     publish(keys, EC)
     assert check_config(options(keys_file=keys)).stderr == ''
 
 
 def test_weak_keys_are_skipped(keys):
     publish(keys, Key('short', 'RS256', 1024), RSA.public(e='AQ'), RSA.public(alg='PS256'),
-            EC.public(crv='P-384'), EC.public(x='?'))
+            EC.public(crv='P-384'), EC.public(x='?'), RSA.public(n=number(2 ** 2047 - 1)), RSA.public(key_ops=['encrypt']))
     with node_with(keys_file=keys) as node:
         await_log(node, 'No token can log in')
-        assert f'Skipped 5 of the token keys in {keys}, such as key 1, because it does not have 2048' in whole_log(node)
+        assert f'Skipped 7 of the token keys in {keys}, such as key 1, because it does not have 2048' in whole_log(node)
         assert decided(node, RSA.sign(claims(), kid=None)) == REFUSED
 
 

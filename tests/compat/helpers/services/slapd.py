@@ -47,16 +47,16 @@ def password_of(name):
 
 
 class Slapd:
-    """Its certificate is valid for 127.0.0.1, but it also listens on 127.0.0.2."""
+    """Its certificate is valid for 127.0.0.1, but it also listens on 127.0.0.2. `more` is appended to its configuration."""
 
-    def __init__(self, path):
+    def __init__(self, path, more=''):
         self.program = shutil.which('slapd', path=os.environ['PATH'] + ':/usr/sbin')
         if not self.program or not shutil.which('ldapwhoami'):
             pytest.skip('slapd and ldap-utils are not installed')
         self.path, self.process = path, None
         self.plain_port, self.port = free_ports(2)
         make_certificate(path, 'server')
-        (path / 'slapd.conf').write_text(CONFIG.format(path=path, base=BASE, manager=MANAGER, password=MANAGER_PASSWORD))
+        (path / 'slapd.conf').write_text(CONFIG.format(path=path, base=BASE, manager=MANAGER, password=MANAGER_PASSWORD) + more)
 
     def __enter__(self):
         self.start()
@@ -121,6 +121,11 @@ class Slapd:
     def add(self, name, uid=None, kind='staff'):
         self.change(f'dn: cn={name},{PEOPLE}\nobjectClass: inetOrgPerson\nsn: {name}\nuid: {uid or name}\n'
                     f'employeeType: {kind}\nuserPassword: {password_of(name)}\n')
+
+    def set(self, name, **attributes):
+        self.change(f'dn: cn={name},{PEOPLE}\nchangetype: modify\n' + ''.join(
+            f'replace: {key}\n' + ''.join(f'{key}: {line}\n' for line in str(value).splitlines()) + '-\n'
+            for key, value in attributes.items()))
 
     def remove(self, name):
         self.change(f'dn: cn={name},{PEOPLE}\nchangetype: delete\n')
