@@ -20,7 +20,7 @@ from external_logins import (ACCEPTED, REFUSED, UNDECIDED, audited_logins, await
                              yaml_map)
 from logins import LOCAL, PERMISSIONS, Greeted, login, rows, whole_log
 from preloading import preloaded
-from role_client import CHEAP_HASH, RoleClient
+from role_client import CHEAP_HASH, Refused, RoleClient
 from slapd import BASE, MANAGER_PASSWORD, PEOPLE, Slapd, password_of
 from tokens import AUDIENCE, ISSUER, Key, publish
 from waiting import eventually
@@ -248,7 +248,8 @@ def test_a_name_matches_in_any_letter_case(node, directory):
     assert directory.binds('zoe') == 1
     eventually(lambda: {identity for _, role, identity in audited_logins(node) if role == 'zoe'} == {'ldap:Zoë'})
     with superuser(node) as admin:
-        assert 'ldap:Zoë already exists' in admin.refusal("ADD IDENTITY 'ldap:zoë' TO ROLE ann")
+        with pytest.raises(Refused, match='ldap:Zoë already exists'):
+            admin.execute("ADD IDENTITY 'ldap:zoë' TO ROLE ann")
         admin.execute("ADD IDENTITY IF NOT EXISTS 'ldap:zoë' TO ROLE ann")
         assert role_of(node, 'zoë', password) == 'zoe'
         for identity in 'cn:zoe', 'cn:Zoe':

@@ -125,9 +125,10 @@ def test_wrong_signatures(node):
     tokens = [RSA.sign(claims(), alg='ES256'), EC.sign(claims(), kid='rsa'), FOREIGN.token(),
               FOREIGN.sign(claims(), kid=None, jwk=FOREIGN.public()), with_part(RSA.token(sub='other'), 1, encoded(claims())),
               with_part(RSA.token(), 2, ''), with_part(EC.token(), 2, encoded(bytes(64)))]
-    with concurrent.futures.ThreadPoolExecutor(len(tokens)) as pool:
+    with concurrent.futures.ThreadPoolExecutor(len(tokens) + 1) as pool:
+        reason = pool.submit(logged_reason, node, 'shop', FOREIGN.token())
         assert set(pool.map(lambda token: decided(node, token), tokens)) == {REFUSED}
-    await_log(node, 'wrong signature')
+    assert 'wrong signature' in reason.result()
 
 
 def test_the_subject_must_be_bound_to_the_name(node):
