@@ -6,6 +6,7 @@
 
 #include "runtime/rare_path.h"
 #include "storage/compaction/backlog.h"
+#include "storage/compaction/borrowed.h"
 #include "storage/compaction/compactor_internal.h"
 #include "storage/compaction/garbage.h"
 #include "storage/compaction/merge.h"
@@ -57,7 +58,7 @@ static int64_t now_s(const storage *s)
     return env_earliest_now_us(s->env) / 1000000;
 }
 
-static uint64_t run_of(const sstable *x)
+uint64_t compactor_run_of(const sstable *x)
 {
     const sstable_stats *st = sstable_get_stats(x);
     uint64_t run = sstable_get_origin(x).run;
@@ -92,7 +93,7 @@ strategy_file *compactor_file_sizes(storage *s, storage_table *t, const table_ve
         files[i].size = sstable_size(x);
         files[i].level = sstable_level(x);
         files[i].set_aside = sstable_is_suspect(x);
-        files[i].run = run_of(x);
+        files[i].run = compactor_run_of(x);
     }
     assign_pools(s, t, v, files);
     return files;
@@ -280,7 +281,10 @@ static chosen *choose_of_table(storage *s, storage_table *t)
     if (!(has_choice && x.expired) && overwrites_are_due(s, t, &params))
         return c;
     if (!has_choice)
-        return outgrown_choose(s, t, &c->arena, &c->plan) ? c : chosen_free(c);
+        return borrowed_choose(s, t, &c->arena, &c->plan) ||
+                       outgrown_choose(s, t, &c->arena, &c->plan)
+                   ? c
+                   : chosen_free(c);
     x = fit(c, files, x);
     c->plan = compactor_plan(c->version, &x, &c->arena);
     return c;

@@ -64,5 +64,7 @@ void compactor_choose_now(storage *s); /* compactor.c */
 /* The part of compactor_files that strategy_waiting reads; the other fields are 0. It is much
  * cheaper, and the backlog is weighed after each part of a merge. In compactor.c. */
 strategy_file *compactor_file_sizes(storage *s, storage_table *t, const table_version *v, arena *a);
+/* The sorted run that the file belongs to; the files of one stream form one. 0: it is whole. */
+uint64_t compactor_run_of(const sstable *x); /* compactor.c */
 /* Returns the operator's override if there is one, or else the setting in the table's options. */
 bool compactor_is_enabled(const storage_table *t); /* control.c */

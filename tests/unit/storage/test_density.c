@@ -1,12 +1,14 @@
 /* SSTable format 3 in a storage: when a file is dense, what damage to the new parts does,
  * which files a read opens, and how blocks with a dictionary are streamed. */
 #include "model/key.h"
+#include "storage/compaction/compactor_internal.h"
 #include "storage/compaction/merge.h"
 #include "storage/files/files.h"
 #include "storage/flush/space.h"
 #include "storage/maintenance/intake.h"
 #include "storage/maintenance/maintenance.h"
 #include "storage/maintenance/staging.h"
+#include "storage/sstable/block/block_run.h"
 #include "storage/sstable/sstable_internal.h"
 #include "storage/table/table.h"
 #include "tests/fuzz/harness/memory.h"
@@ -571,6 +573,41 @@ static void blocks_are_streamed_with_their_dictionary_main(scene *x)
     check(sstable_size(newest_file(x, &OTHER)) < sstable_size(t) / 100 * 101);
 }
 
+static bytes dictionary_of(scene *x, sstable *t)
+{
+    buf packed = {0};
+    check(inner_blocks_read_dictionary(t, &packed, &x->n.err) == 0 && packed.n);
+    return buf_finish(&packed, &x->arena);
+}
+
+/* The sender's dictionary quotes rows of the half that stays behind. */
+static void a_streamed_dictionary_is_replaced_main(scene *x)
+{
+    const key_range half = {BYTES_LIT("\x80"), BYTES_NULL};
+    const bytes senders = dictionary_of(x, compact_rows(x, 16 * ROWS));
+    intake *in = intake_new(x->n.s, &OTHER, 1);
+    export_window *w;
+    buf page = {0};
+    check(export_window_open(x->n.s, &(export_order){TABLE, &half, 1, .format = SSTABLE_FORMAT_3},
+                             UINT32_MAX, &w, &x->n.err) == 0);
+    check(export_window_read(w, UINT32_MAX, &page, &x->n.err) == 0);
+    check(intake_put_items(in, buf_view(&page), &x->n.err) == 0);
+    check(intake_publish(in, &x->n.err) == 0);
+    buf_done(&page);
+    export_window_close(w);
+    intake_free(in);
+    check(bytes_eq(dictionary_of(x, newest_file(x, &OTHER)), senders));
+    const uint64_t run = compactor_run_of(newest_file(x, &OTHER));
+
+    close_main(&x->n);
+    open_main(&x->n);
+    open_with(x, compression_params_default);
+    storage_enable_compaction(x->n.s, &OTHER, true);
+    check(let_compactions_run(x) == 1 && count_faults(x, &OTHER) == 0);
+    check(!bytes_eq(dictionary_of(x, newest_file(x, &OTHER)), senders));
+    check(compactor_run_of(newest_file(x, &OTHER)) == run);
+}
+
 static void a_receiver_of_format_2_gets_entries_main(scene *x)
 {
     const sstable *t = compact_rows(x, ROWS);
@@ -672,6 +709,7 @@ TEST_MAIN()
         STORY(other_partitions_open_no_file),
         STORY(format_2_opens_them_all),
         STORY(blocks_are_streamed_with_their_dictionary),
+        STORY(a_streamed_dictionary_is_replaced),
         STORY(a_receiver_of_format_2_gets_entries),
         STORY(streamed_entries_are_dense_on_a_tight_disk),
         STORY(a_restore_trims_a_file_by_its_own_method),
