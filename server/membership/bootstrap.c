@@ -46,6 +46,12 @@ bool bootstrap_is_seed(const node *n)
     return n->config->is_seed || role.named || (role.pooled && !has_other_member(g));
 }
 
+bool bootstrap_is_founder(const node *n)
+{
+    const seeds *all = gossiper_seeds(n->gossiper);
+    return bootstrap_is_seed(n) && seeds_role(all, n->config->broadcast_address).first;
+}
+
 endpoint_status bootstrap_status(const node *n)
 {
     const bool streams = replaces(n) || (n->config->auto_bootstrap && !bootstrap_is_seed(n));
@@ -239,7 +245,7 @@ static int co_fn join_without_streaming(node *n, err_info *err)
 /* The node's own name in the seed list may resolve only after another seed has answered. */
 static bool is_first_seed(const node *n)
 {
-    return !replaces(n) && !n->cluster->same_address_replace && bootstrap_is_seed(n) &&
+    return !replaces(n) && !n->cluster->same_address_replace && bootstrap_is_founder(n) &&
            !has_other_member(gossiper_state(n->gossiper));
 }
 

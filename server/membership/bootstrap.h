@@ -17,12 +17,14 @@ bool bootstrap_is_needed(node *n);
 /* Returns once the node has its data and is NORMAL. ERR_CANCELLED: it is stopping. */
 int co_fn bootstrap_run(node *n, err_info *err);
 
-/* Whether this node acts as a seed, which may found a ring or join a new one without streaming.
+/* Whether this node acts as a seed, which joins a new ring without streaming.
  * Call it after the shadow round. A node does not act as a seed if it has discovered a ring with a
  * history, may not found a ring (founding.h), or replaces a member by its name. If a seed name
  * resolves to several addresses, they count as seeds only until a ring exists, because such a name
  * often lists every node. */
 bool bootstrap_is_seed(const node *n);
+/* Whether this node may found a cluster: of the seeds, only the first of the list may. */
+bool bootstrap_is_founder(const node *n);
 
 /* Makes this node a member without streaming. If the ring has tables or roles, the node announces
  * the skipped streaming by gossip until it is rebuilt, because its neighbors may hold the only

@@ -21,6 +21,7 @@ enum {
     PEERS_WAIT_US = 1500000,   /* for known peers to come up, so that first requests find them */
     SCHEMA_WAIT_US = 2000000,  /* for the changes that a member has missed */
     NAME_WAITS_DELAYS = 4,     /* times ring_delay, for the name of a seed to resolve */
+    LOG_EVERY_US = 30000000,
 };
 
 static int cancelled(err_info *err)
@@ -50,19 +51,34 @@ bool join_is_waiting(const node *n)
 
 /* ---- the seeds ---- */
 
-/* A node that was in the ring before, or is a seed, may start alone: its seeds may come later. A
- * new one must not found a second cluster, so of the seeds whose peers do not resolve only the
- * first may, after a wait, and none if may_found_cluster is off. */
+/* A node that was in the ring before may start alone: its seeds may come later. A new one must not
+ * found a second cluster, so only the first seed may, and after a wait if a name does not resolve.
+ */
 static bool may_start_alone(const node *n, int seed_error, int64_t waited_us)
 {
     if (cluster_is_member(n))
         return true;
-    if (!founding_is_allowed(n))
-        return false;
-    if (seed_error == ERR_NOT_FOUND)
-        return seeds_role(gossiper_seeds(n->gossiper), n->config->broadcast_address).first &&
-               waited_us >= n->config->ring_delay_ms * 1000;
-    return seed_error == ERR_TIMEOUT && bootstrap_is_seed(n);
+    return bootstrap_is_founder(n) &&
+           (seed_error == ERR_TIMEOUT ||
+            (seed_error == ERR_NOT_FOUND && waited_us >= n->config->ring_delay_ms * 1000));
+}
+
+/* Such a node would join a new ring at once, so another empty seed's answer is not enough. */
+static bool is_later_seed(const node *n)
+{
+    return !cluster_is_member(n) && seeds_looked_up(gossiper_seeds(n->gossiper)) &&
+           bootstrap_is_seed(n) && !bootstrap_is_founder(n);
+}
+
+static void log_waiting_seed(const node *n)
+{
+    arena a;
+    arena_init(&a, 256);
+    log_warn(n->home->log,
+             "Waiting for a member of the cluster: this node has no data, and only the first of "
+             "the seeds (%s) starts a new cluster. Start a member, or the first seed",
+             seeds_text(gossiper_seeds(n->gossiper), &a));
+    arena_done(&a);
 }
 
 /* A bootstrap can wait for a member later. A node that does not bootstrap would found a second
@@ -81,10 +97,17 @@ static int co_fn wait_for_seeds(node *n, err_info *err)
         delay_us < MEMBER_WAITS_US && !cluster_is_member(n) && !n->config->is_seed
             ? delay_us
             : MEMBER_WAITS_US;
-    for (int64_t resolved_us = began_us;;) {
-        gossiper_need_member(n->gossiper, needs_members_now(n));
+    for (int64_t resolved_us = began_us, next_log_us = began_us;;) {
+        const bool was_later_seed = is_later_seed(n);
+        gossiper_need_member(n->gossiper, was_later_seed || needs_members_now(n));
         int r = gossiper_shadow(n->gossiper, env_mono_us(n->home) + step_us, err);
         int64_t now_us = env_mono_us(n->home);
+        if (r == ERR_TIMEOUT && is_later_seed(n) && now_us >= next_log_us) {
+            log_waiting_seed(n);
+            next_log_us = now_us + LOG_EVERY_US;
+        }
+        if (is_later_seed(n) && (r == ERR_TIMEOUT || (r == 0 && !was_later_seed)))
+            continue;
         if (r != ERR_TIMEOUT && r != ERR_NOT_FOUND && r != ERR_REFUSED)
             return r;
         if (may_start_alone(n, r, now_us - began_us)) {

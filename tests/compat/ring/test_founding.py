@@ -97,9 +97,28 @@ def test_two_empty_nodes_take_no_members_place():
         ring.remove()
 
 
+def test_empty_seeds_wait_for_the_first_one():
+    """It is not enough that they answer each other."""
+    ring = Ring(3, QUICK_CHANGES)
+    first, *later = ring.nodes
+    try:
+        for node in ring.nodes:
+            set_seeds(node, *(n.host for n in ring.nodes))
+        for node in later:
+            node.launch()
+        for node in later:
+            wait_log(node, 'Waiting for a member of the cluster', 'Start a member, or the first seed')
+            assert not node.answers(node.native_port)
+        first.start()
+        eventually(lambda: all(node.answers(node.native_port) for node in later))
+        ring.wait_states({'UN': 3})
+    finally:
+        ring.remove()
+
+
 def start_alone(ring, node):
-    """The node is a seed, and no other seed answers."""
-    set_seeds(node, *(n.host for n in ring.nodes))
+    """The node is the first seed, and no other seed answers."""
+    set_seeds(node, node.host, *(n.host for n in ring.nodes if n is not node))
     node.start()
     assert ring.states(node) == [('UN', node.host)]
 
@@ -115,7 +134,7 @@ def test_an_empty_founder_bootstraps_into_its_cluster(ring, only_seed):
     make_rows(ring, first, factor=1, rows=ROWS)
     first.stop()
     set_seeds(first, first.host, second.host)
-    set_seeds(second, *([] if only_seed else [first.host]), second.host)
+    set_seeds(second, second.host, *([] if only_seed else [first.host]))
     second.start()
     pid, mistaken_id = second.process.pid, host_id(second)
     first.start()

@@ -49,8 +49,10 @@ static void name_seeds(host *h)
 {
     config *c = h->member->config;
     c->seeds = (config_list){.p = arena_array(&c->mem, const char *, HOSTS)};
+    if (h->is_founder) /* only the first seed founds a cluster */
+        c->seeds.p[c->seeds.n++] = h->member->address;
     EACH_HOST (h->world, other)
-        if (other == h ? c->is_seed : other->role == HOST_MEMBER)
+        if (other == h ? c->is_seed && !h->is_founder : other->role == HOST_MEMBER)
             c->seeds.p[c->seeds.n++] = other->member->address;
 }
 

@@ -159,6 +159,7 @@ static void co_fn same_token(story *x)
     bool as_seed = sim_choose(x->s, 2);
     set_token(m, token_to_text(r->partitioner, token, &m->config->mem));
     if (as_seed) { /* it meets the others only after its start */
+        m->config->seeds.p[0] = m->address;
         m->config->is_seed = true;
         isolate(x, SPARE, true);
         must_start(x, SPARE);

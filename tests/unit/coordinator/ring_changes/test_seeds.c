@@ -130,6 +130,23 @@ static void co_fn wipe_both_seeds(small_ring *r)
     check(!node_is_retired(r->members[2].node));
 }
 
+static void co_fn start_second_seed_first(small_ring *r)
+{
+    moving_create(r, 3);
+    moving_insert(r, CL_ALL);
+    sim_member_crash(&r->members[0], SIM_KILL);
+    sim_member_crash(&r->members[2], SIM_KILL);
+    r->members[3].config->seeds.p[1] = r->members[3].address;
+    r->members[3].config->is_seed = true;
+    check(sim_member_start(&r->members[3], 0) == ERR_TIMEOUT);
+    small_ring_sleep_ms(r, 3 * OUTAGE_MS);
+    check(!sim_member_serves(&r->members[3]) && !r->members[3].failed);
+    small_ring_start(r, 0);
+    small_ring_start(r, 2);
+    small_ring_sleep_ms(r, OUTAGE_MS);
+    check(sim_member_serves(&r->members[3]) && moving_count(r, 3, CL_ALL) == ROWS);
+}
+
 #define SEEDS_TEST(name, settings, story)                                                          \
     static void name(void **state)                                                                 \
     {                                                                                              \
@@ -144,6 +161,7 @@ SEEDS_TEST(seeds_that_start_together_need_no_ring_change, PASSWORDS, start_toget
 SEEDS_TEST(the_default_role_is_no_history, PASSWORDS, start_after_the_default_role)
 RING_TEST(a_seed_can_be_a_replacement, NO_HINTS, replace_a_seed_in_place)
 RING_TEST(allow_unsafe_replace_lifts_the_refusal, NO_HINTS, replace_without_auto_bootstrap)
+RING_TEST(a_later_seed_waits_for_a_member, NO_HINTS, start_second_seed_first)
 RING_TEST(wiped_seeds_do_not_serve_an_empty_ring, NO_HINTS, wipe_both_seeds)
 
 TEST_MAIN()
@@ -155,6 +173,7 @@ TEST_MAIN()
         cmocka_unit_test(the_default_role_is_no_history),
         cmocka_unit_test(a_seed_can_be_a_replacement),
         cmocka_unit_test(allow_unsafe_replace_lifts_the_refusal),
+        cmocka_unit_test(a_later_seed_waits_for_a_member),
         cmocka_unit_test(wiped_seeds_do_not_serve_an_empty_ring),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
