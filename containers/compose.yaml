@@ -6,7 +6,9 @@ name: ilion
 x-node: &node
   image: ilion
   pull_policy: never
-  command: [-Dcassandra.settings.nodes_on_machine=3] # they share the memory
+  command:
+    - -Dcassandra.settings.nodes_on_machine=3 # they share the memory
+    - -Dcassandra.settings.admin_login=never # lets the dashboard act; remove it if you turn passwords on
   environment:
     CASSANDRA_CLUSTER_NAME: Compose Cluster
     CASSANDRA_SEEDS: node1

@@ -10,6 +10,7 @@ logs=${CASSANDRA_LOG_DIR:-/var/log/cassandra}
 image_yaml=/opt/ilion/share/cassandra.yaml image_rackdc=/opt/ilion/share/cassandra-rackdc.properties
 yaml_keys=(broadcast_address broadcast_rpc_address cluster_name cluster_tag commitlog_sync
     endpoint_snitch listen_address num_tokens rpc_address start_rpc)
+secret_variables=(CASSANDRA_PASSWORD CASSANDRA_CLUSTER_SECRET)
 
 say() { printf 'docker-entrypoint.sh: %s\n' "$*" >&2; }
 fail() { say "$@"; exit 1; }
@@ -22,13 +23,18 @@ own_address() {
     echo "$address"
 }
 
-# replace FILE REGEX LINE: LINE takes the place of what REGEX and the rest of its line match, or is
-# appended. The file is rewritten in place, because it may be a mount point.
+# replace FILE REGEX LINE [BLOCK]: LINE takes the place of what REGEX and the rest of its line match,
+# and of the following lines that match BLOCK, or is appended. The file is rewritten in place,
+# because it may be a mount point.
 replace() {
-    local line text= found=
+    local line text= found= block=
     while IFS= read -r line || [[ $line ]]; do
         if [[ $line =~ $2 ]]; then
-            line=${BASH_REMATCH[1]}$3 found=yes
+            line=${BASH_REMATCH[1]}$3 found=yes block=${4:-}
+        elif [[ $block && $line =~ $block ]]; then
+            continue
+        elif [[ $line == [^\ #]* ]]; then
+            block=
         fi
         text+=$line$'\n'
     done <"$1"
@@ -43,6 +49,56 @@ quoted() {
     else
         printf "'%s'" "${2//\'/\'\'}"
     fi
+}
+
+# set_key KEY VALUE, unless the value is empty.
+set_key() {
+    [[ ! $2 ]] || replace "$conf/cassandra.yaml" "^()$1 *:" "$1: $(quoted "$1" "$2")" '^ +[^ #]'
+}
+
+# Sets each NAME from the file NAME_FILE, and keeps both from the node's environment.
+read_secrets() {
+    local name file text
+    for name in "${secret_variables[@]}"; do
+        file=${name}_FILE
+        if [[ ${!file:-} ]]; then
+            [[ ! ${!name:-} ]] || fail "set only one of $name and $file"
+            text=$(cat -- "${!file}") && [[ ${text%$'\r'} ]] || fail "the file of $file is empty or cannot be read"
+            printf -v "$name" %s "${text%$'\r'}"
+        fi
+        export -n "$name" "$file"
+    done
+}
+
+# Bitnami's image has passwords by default, and only it knows the first two variables. Testcontainers
+# and files for the official image set CASSANDRA_PASSWORD alone, and then send none.
+check_logins() {
+    local name
+    if [[ ${CASSANDRA_PASSWORD_SEEDER:-}${CASSANDRA_PASSWORD_FILE:-} && ! ${CASSANDRA_AUTHENTICATOR:-} ]]; then
+        : "${CASSANDRA_AUTHENTICATOR:=PasswordAuthenticator}" "${CASSANDRA_AUTHORIZER:=CassandraAuthorizer}"
+    fi
+    if [[ ${CASSANDRA_AUTHENTICATOR:-AllowAll} != *AllowAll* ]]; then
+        for name in CASSANDRA_USER CASSANDRA_USERNAME; do
+            [[ ${!name:-cassandra} == cassandra ]] ||
+                fail "the first superuser is cassandra. Remove $name, and create other roles with CREATE ROLE"
+        done
+    fi
+    [[ ${CASSANDRA_CLIENT_ENCRYPTION:-false} =~ ^(false|no)$ && ${CASSANDRA_INTERNODE_ENCRYPTION:-none} == none ]] ||
+        fail "CASSANDRA_CLIENT_ENCRYPTION and CASSANDRA_INTERNODE_ENCRYPTION are not supported. Set up TLS in cassandra.yaml"
+}
+
+# The default password works from outside the container only if the file names it. It then is the
+# cluster's secret too, so it is not named for a volume of an earlier image, whose ring gets a random one.
+write_logins() {
+    local marker=$data/.default-password
+    [[ -e $data/data/MANIFEST || ! -w $data ]] || : >"$marker"
+    if [[ -e $marker ]] && ! grep -Eq '^initial_superuser_password *: *[^ #]' "$conf/cassandra.yaml"; then
+        set_key initial_superuser_password cassandra
+    fi
+    set_key initial_superuser_password "${CASSANDRA_PASSWORD:-}"
+    set_key cluster_secret "${CASSANDRA_CLUSTER_SECRET:-}"
+    set_key authenticator "${CASSANDRA_AUTHENTICATOR:-}"
+    set_key authorizer "${CASSANDRA_AUTHORIZER:-}"
 }
 
 set_defaults() {
@@ -61,7 +117,7 @@ write_yaml() {
     local yaml=$conf/cassandra.yaml seeds='^([ -]*)seeds:' key name
     for key in "${yaml_keys[@]}"; do
         name=CASSANDRA_${key^^}
-        if [[ ${!name:-} ]]; then replace "$yaml" "^()$key:" "$key: $(quoted "$key" "${!name}")"; fi
+        set_key "$key" "${!name:-}"
     done
     [[ $CASSANDRA_SEEDS ]] || return 0
     if grep -Eq "$seeds" "$yaml"; then
@@ -114,21 +170,35 @@ copy_configuration() {
     conf=$copy
 }
 
-# A read-only cassandra.yaml of the user's own is used as it is, unless a variable must change it.
-configure() {
-    local key name given=
-    for key in "${yaml_keys[@]}" seeds dc rack; do
+# Prints the values of the variables for these keys.
+values_of() {
+    local key name
+    for key; do
         name=CASSANDRA_${key^^}
         [[ ${!name:-} != *[[:cntrl:]]* ]] || fail "$name contains a line break or another control character"
-        given+=${!name:-}
+        printf %s "${!name:-}"
     done
-    [[ -f $conf/cassandra.yaml ]] || fail "$conf/cassandra.yaml does not exist"
-    if [[ ! -w $conf/cassandra.yaml ]] && { [[ $given ]] || cmp -s "$conf/cassandra.yaml" "$image_yaml"; }; then
-        [[ -w $data ]] || fail "neither $conf/cassandra.yaml nor $data is writable. Mount a volume at $data"
+}
+
+# A read-only cassandra.yaml of the user's own is used as it is, unless a variable must change it,
+# and variables for logins leave its addresses alone. Secrets go only into the private copy.
+configure() {
+    local yaml=$conf/cassandra.yaml given logins secrets is_own=
+    read_secrets
+    check_logins
+    given=$(values_of "${yaml_keys[@]}" seeds dc rack)
+    logins=$(values_of authenticator authorizer)
+    secrets=$(values_of password cluster_secret)
+    [[ -f $yaml ]] || fail "$yaml does not exist"
+    [[ -w $yaml || $given ]] || cmp -s "$yaml" "$image_yaml" || is_own=yes
+    if [[ $secrets || (! -w $yaml && ($logins || ! $is_own)) ]]; then
+        [[ -w $data ]] || fail "$data is not writable, but must take a copy of the configuration. Mount a volume there"
         copy_configuration
     fi
     keep_earlier_names
     [[ -w $conf/cassandra.yaml ]] || return 0
+    write_logins
+    [[ ! $is_own ]] || return 0
     set_defaults
     write_yaml
     write_rackdc
@@ -144,6 +214,10 @@ if [[ $data == /var/lib/cassandra ]] && grep -q '^[^ ]* /var/lib/ilion[ /]' /pro
     export ILION_DATA_DIR=$data
 fi
 configure
+if [[ ${CASSANDRA_PASSWORD:-} && "$* ${JVM_OPTS:-} ${JVM_EXTRA_OPTS:-}" != *.authenticator=* ]] &&
+    grep -q '^authenticator:.*AllowAll' "$conf/cassandra.yaml"; then
+    say "CASSANDRA_PASSWORD has no effect without CASSANDRA_AUTHENTICATOR=PasswordAuthenticator. Anyone can connect"
+fi
 owned=("$data" /var/log/cassandra)
 if [[ -d $logs && ! -w $logs ]]; then
     owned=("$data")

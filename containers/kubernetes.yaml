@@ -1,4 +1,4 @@
-# Three nodes as a StatefulSet; see docs/start/containers.md. Set the image, then:
+# Three nodes without passwords, for a trial; see docs/start/containers.md. Set the image, then:
 #
 #     kubectl apply -f containers/kubernetes.yaml
 

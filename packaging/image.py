@@ -45,6 +45,11 @@ def add_authorities(root: pathlib.Path, bundle: Bundle) -> None:
     bundle.add_license('ca-certificates')
 
 
+def opened(configuration: str) -> str:
+    """The image's cassandra.yaml. Like Cassandra's, it has the line that derived images change with sed."""
+    return configuration + '\n# A container serves its network without passwords.\nauthenticator: AllowAllAuthenticator\n'
+
+
 def make_root(home: pathlib.Path, root: pathlib.Path) -> None:
     shutil.copytree(home, root / 'opt/ilion', symlinks=True, ignore=shutil.ignore_patterns('docs', 'monitoring'))
     for name in 'etc', 'root', 'usr/lib', 'usr/local/bin', 'var/log':
@@ -52,7 +57,7 @@ def make_root(home: pathlib.Path, root: pathlib.Path) -> None:
     (root / 'opt/ilion/conf').rename(root / 'etc/cassandra')
     for name in 'etc/cassandra', 'opt/ilion/share':  # the entry point compares the two
         shutil.copy(ROOT / 'containers/cassandra-rackdc.properties', root / name)
-    shutil.copy(root / 'etc/cassandra/cassandra.yaml', root / 'opt/ilion/share')
+        (root / name / 'cassandra.yaml').write_text(opened((home / 'conf/cassandra.yaml').read_text()))
     shutil.copy(ROOT / 'containers/docker-entrypoint.sh', root / 'usr/local/bin')
     bundle = Bundle(root / 'opt/ilion', System())
     add_shell(root, bundle)

@@ -2,30 +2,39 @@
 import os
 import shutil
 import subprocess
+import sys
 
 import pytest
 
-from conftest import ROOT
+from conftest import ROOT, TOOLS
 from nodetool_runs import get
 from rings import Ring
+from waiting import eventually
 
 yaml = pytest.importorskip('yaml', reason='python3-yaml is not installed')
+sys.path.insert(0, str(ROOT / 'packaging'))
+import image  # noqa: E402
+
 ENTRYPOINT = ROOT / 'containers' / 'docker-entrypoint.sh'
 
 
 @pytest.fixture
 def run(tmp_path):
-    """Runs the entry point on the shipped configuration. `cassandra` prints its arguments."""
+    """Runs the entry point on the image's configuration. `cassandra` prints its arguments, and stores its environment."""
     shutil.copytree(ROOT / 'conf', tmp_path / 'conf')
-    for name, script in ('cassandra', 'echo "$@"'), ('hostname', 'echo 169.254.0.9 10.1.2.3 10.9.9.9'):
+    (tmp_path / 'conf/cassandra.yaml').write_text(image.opened((ROOT / 'conf/cassandra.yaml').read_text()))
+    (tmp_path / 'data').mkdir()
+    for name, script in ('cassandra', 'echo "$@"; env >"$0.env"'), ('hostname', 'echo 169.254.0.9 10.1.2.3 10.9.9.9'):
         (tmp_path / name).write_text(f'#!/bin/sh\n{script}\n')
         (tmp_path / name).chmod(0o755)
 
     def run(*args, wrapper=(), **variables):
         environment = {f'CASSANDRA_{k}': v for k, v in variables.items()}
-        environment |= {'PATH': f'{tmp_path}:{os.defpath}', 'CASSANDRA_CONF': str(tmp_path / 'conf')}
+        environment |= {'PATH': f'{tmp_path}:{os.defpath}', 'CASSANDRA_CONF': str(tmp_path / 'conf'),
+                        'ILION_DATA_DIR': str(tmp_path / 'data')}
+        shutil.rmtree(copy := tmp_path / 'data/.configuration', ignore_errors=True)
         done = subprocess.run([*wrapper, ENTRYPOINT, *args], env=environment, capture_output=True, text=True, timeout=60)
-        done.conf = yaml.safe_load((tmp_path / 'conf' / 'cassandra.yaml').read_text())
+        done.conf = yaml.safe_load(((copy if copy.exists() else tmp_path / 'conf') / 'cassandra.yaml').read_text())
         done.seeds = done.conf['seed_provider'][0]['parameters'][0]['seeds']
         return done
 
@@ -65,13 +74,79 @@ def test_what_cannot_be_applied_is_reported(run):
     assert run(DC='east', ENDPOINT_SNITCH='GossipingPropertyFileSnitch').stderr == ''
 
 
+def logins(done):
+    assert done.returncode == 0, done.stderr
+    return tuple(done.conf.get(key) for key in ('authenticator', 'authorizer', 'initial_superuser_password'))
+
+
+@pytest.mark.parametrize('variables, authenticator, authorizer, password', [
+    ({}, 'AllowAll', 'AllowAll', 'cassandra'),
+    ({'AUTHENTICATOR': 'PasswordAuthenticator'}, 'Password', 'AllowAll', 'cassandra'),
+    ({'AUTHENTICATOR': 'PasswordAuthenticator', 'AUTHORIZER': 'CassandraAuthorizer', 'USER': 'cassandra', 'PASSWORD': 'a'},
+     'Password', 'Cassandra', 'a'),
+    ({'PASSWORD_SEEDER': 'yes', 'PASSWORD': 'a'}, 'Password', 'Cassandra', 'a'),
+    ({'PASSWORD_SEEDER': 'yes', 'AUTHENTICATOR': 'AllowAllAuthenticator', 'USER': 'app'}, 'AllowAll', 'AllowAll', 'cassandra')])
+def test_the_variables_for_logins(run, variables, authenticator, authorizer, password):
+    done = run(**variables)
+    assert logins(done) == (f'{authenticator}Authenticator', f'{authorizer}Authorizer', password) and done.stderr == ''
+
+
+def test_a_lone_password_is_reported(run):
+    """Testcontainers for Node.js sets these, and its clients may send no login."""
+    done = run(USERNAME='test', PASSWORD='test')
+    assert logins(done)[0] == 'AllowAllAuthenticator' and 'CASSANDRA_PASSWORD has no effect' in done.stderr
+    assert run('-Dcassandra.settings.authenticator=PasswordAuthenticator', PASSWORD='test').stderr == ''
+
+
+@pytest.mark.parametrize('suffix', ['', '_FILE'])
+@pytest.mark.parametrize('text', ['null', ' a: b # c ', "it's \"x\" & \\1 / $(id) `id` %s * ü"])
+def test_secrets_reach_only_a_private_file(run, tmp_path, text, suffix):
+    (tmp_path / 'secret').write_text(text + '\r\n')
+    original = (tmp_path / 'conf/cassandra.yaml').read_text()
+    done = run(PASSWORD_SEEDER='yes', **dict.fromkeys([f'PASSWORD{suffix}', f'CLUSTER_SECRET{suffix}'],
+                                                      str(tmp_path / 'secret') if suffix else text))
+    assert logins(done)[2] == done.conf['cluster_secret'] == text
+    assert text not in done.stdout + done.stderr + (tmp_path / 'cassandra.env').read_text()
+    assert (tmp_path / 'conf/cassandra.yaml').read_text() == original
+    assert (tmp_path / 'data/.configuration').stat().st_mode & 0o777 == 0o700
+
+
+@pytest.mark.parametrize('variables, message', [
+    ({'AUTHENTICATOR': 'PasswordAuthenticator', 'USER': 'app'}, 'Remove CASSANDRA_USER,'),
+    ({'PASSWORD': 'hidden', 'PASSWORD_FILE': '/dev/null'}, 'only one'),
+    ({'PASSWORD_FILE': '/dev/null'}, 'is empty or cannot be read'),
+    ({'CLUSTER_SECRET_FILE': '/no/such/file'}, 'is empty or cannot be read'),
+    ({'PASSWORD': 'hidden\nauthenticator: x'}, 'CASSANDRA_PASSWORD contains a line break'),
+    ({'CLIENT_ENCRYPTION': 'true'}, 'Set up TLS'),
+    ({'INTERNODE_ENCRYPTION': 'all'}, 'Set up TLS')])
+def test_protection_that_cannot_be_given_stops_the_start(run, variables, message):
+    done = run(**variables)
+    assert (done.returncode, done.stdout) == (1, '') and message in done.stderr and 'hidden' not in done.stderr
+
+
+def test_a_file_of_the_user_keeps_its_logins_unless_a_variable_replaces_them(run, tmp_path):
+    file = tmp_path / 'conf/cassandra.yaml'
+    file.write_text('initial_superuser_password: own\n')
+    assert logins(run()) == (None, None, 'own')
+    file.write_text('authenticator:\n  # a note\n  class_name: AllowAllAuthenticator\nb:\n  c: 1\n')
+    done = run(AUTHENTICATOR='PasswordAuthenticator')
+    assert logins(done) == ('PasswordAuthenticator', None, 'cassandra') and done.conf['b'] == {'c': 1}
+
+
+def test_an_upgraded_ring_does_not_get_the_default_password_as_its_secret(run, tmp_path):
+    (tmp_path / 'data/data').mkdir()
+    (tmp_path / 'data/data/MANIFEST').touch()
+    assert logins(run(AUTHENTICATOR='PasswordAuthenticator'))[2] is None
+
+
 @pytest.mark.parametrize('is_own, variables, rpc_address', [
-    (False, {}, '0.0.0.0'), (True, {'CLUSTER_NAME': 'x'}, '0.0.0.0'), (True, {}, None)])
+    (False, {}, '0.0.0.0'), (True, {'CLUSTER_NAME': 'x'}, '0.0.0.0'), (True, {}, None),
+    (True, {'AUTHENTICATOR': 'PasswordAuthenticator'}, '127.0.0.1')])
 def test_a_read_only_root(run, tmp_path, is_own, variables, rpc_address):
     """The configuration and the logs are mounted read-only, and /opt has the image's configuration."""
     if subprocess.run(['unshare', '-rm', 'true']).returncode:
         pytest.skip('this user may not make a mount namespace')
-    for name in 'logs', 'data', 'opt/ilion/share':
+    for name in 'logs', 'opt/ilion/share':
         (tmp_path / name).mkdir(parents=True)
     original = tmp_path / 'conf' / 'cassandra.yaml'
     shutil.copy(original, tmp_path / 'opt/ilion/share')
@@ -92,6 +167,7 @@ def test_a_read_only_root(run, tmp_path, is_own, variables, rpc_address):
             conf = yaml.safe_load(file)
         assert conf['rpc_address'] == (rpc_address or done.conf['rpc_address'])
         assert conf['cluster_name'] == variables.get('CLUSTER_NAME', 'Test Cluster')
+        assert conf['authenticator'] == variables.get('AUTHENTICATOR', 'AllowAllAuthenticator')
 
 
 def test_other_commands_run_unchanged(run):
@@ -108,9 +184,16 @@ def test_a_node_starts_with_the_variables(tmp_path):
     node.environment |= {
         'PATH': f'{tmp_path}:{os.defpath}', 'CASSANDRA_CONF': f'{node.dir}/conf', 'CASSANDRA_CLUSTER_NAME': "O'Neil: #1",
         'CASSANDRA_LISTEN_ADDRESS': node.host, 'CASSANDRA_RPC_ADDRESS': node.host, 'CASSANDRA_DC': 'east\\1',
-        'CASSANDRA_RACK': 'r 1', 'CASSANDRA_ENDPOINT_SNITCH': 'GossipingPropertyFileSnitch'}
+        'CASSANDRA_RACK': 'r 1', 'CASSANDRA_ENDPOINT_SNITCH': 'GossipingPropertyFileSnitch',
+        'ILION_DATA_DIR': str(tmp_path), 'CASSANDRA_AUTHENTICATOR': 'PasswordAuthenticator', 'CASSANDRA_PASSWORD': "it's #1"}
+
+    def logs_in(password):
+        return not subprocess.run([TOOLS / 'cqlsh', '-u', 'cassandra', '-p', password, '-e', 'LIST ROLES', node.host,
+                                   str(node.native_port)], capture_output=True).returncode
     try:
         node.start()
+        eventually(lambda: logs_in("it's #1"))
+        assert not logs_in('cassandra')
         assert get(node, 'settings')['cluster_name'] == "O'Neil: #1"
         status = ring.nodetool(node, 'status')
         assert 'Datacenter: east\\1\n' in status and ' r 1' in status
