@@ -30,6 +30,8 @@ scaleDown:
 cluster:
   name: Ilion
   datacenter: dc1
+  # A Secret with the key cluster-secret, which nodes prove to each other. By default, the pods store a random one.
+  existingSecret: ""
 
 # The password of the superuser `cassandra`. By default, the first pod stores a random one in a Secret.
 dbUser:
@@ -90,12 +92,13 @@ serviceAccount:
   name: ""
   annotations: {}
 
-# The contact point for clients. It has the management port too.
+# The contact point for clients. Only with the type ClusterIP does it have the management port too.
 service:
   # ClusterIP, NodePort or LoadBalancer
   type: ClusterIP
   annotations: {}
   loadBalancerClass: ""
+  # The clients' networks. A LoadBalancer requires them.
   loadBalancerSourceRanges: []
 
 # For clients outside Kubernetes: each node gets a Service POD-external, and announces its address to all drivers.
@@ -109,6 +112,7 @@ externalAccess:
   # By pod: further annotations of its Service.
   annotationsByPod: {}
   loadBalancerClass: ""
+  # The clients' networks. A LoadBalancer requires them.
   loadBalancerSourceRanges: []
 
 # The jobs before and after a deployment.
@@ -120,7 +124,7 @@ job:
   podLabels: {}
   podAnnotations: {}
 
-# Only the release's own pods may reach the internode port, which passwords do not protect.
+# Only the release's own pods may reach the internode port.
 networkPolicy:
   enabled: true
 

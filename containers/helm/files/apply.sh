@@ -36,13 +36,25 @@ delete() { # COLLECTION COMPONENT FILTER; the filter selects names from the list
     done
 }
 
-node() { # SERVICE PATH [CURL_OPTION...]
+node_at() { # HOST PATH [CURL_OPTION...]
     [[ -e /secrets/password ]] || ! say "The Secret with the password is not yet available" || return
-    send "http${SSL_CERTFILE:+s}://$NAME.$DOMAIN:7199/api/v1/$2" --connect-to "::$1.$DOMAIN:" "${@:3}" \
+    send "http${SSL_CERTFILE:+s}://$NAME.$DOMAIN:7199/api/v1/$2" --connect-to "::$1:" "${@:3}" \
         -H @<(echo "Authorization: Basic $(printf 'cassandra:%s' "$(</secrets/password)" | base64 -w 0)")
 }
 
-log_in() { node "$NAME" version || { grep -q incorrect /tmp/answer && fail "The nodes reject the password. $PASSWORD_ADVICE"; }; }
+# Asks any node that serves. The clients' Service has the management port only as long as it is internal.
+node() { # PATH
+    local host
+    for host in $(nslookup -type=a "$NAME-headless.$DOMAIN" 2>/dev/null | sed -n '/^Name:/,$s/^Address: *//p'); do
+        if curl -fs -m 5 -o /dev/null "http://$host:7199/health"; then
+            node_at "$host" "$1"
+            return
+        fi
+    done
+    ! say "No node is ready"
+}
+
+log_in() { node version || { grep -qs incorrect /tmp/answer && fail "The nodes reject the password. $PASSWORD_ADVICE"; }; }
 
 # A pod may restart during its own fetch, because an upgrade may be the remedy.
 is_safe_to_stop() { # POD
@@ -54,7 +66,7 @@ is_safe_to_stop() { # POD
 
 # Sets `surplus` to the pods of the members that exceed the count of their rack, the highest number first.
 find_surplus() {
-    node "$NAME" status && surplus=$(jq -r '[.nodes[] | select(.state != "Joining").rack] | group_by(.)
+    node status && surplus=$(jq -r '[.nodes[] | select(.state != "Joining").rack] | group_by(.)
         | map({rack: .[0], i: range((env.RACKS | fromjson)[.[0]] // 0; length)})
         | sort_by(-.i) | map("\(env.NAME)-\(.rack)-\(.i)") | join(" ")' /tmp/answer)
 }
@@ -62,10 +74,18 @@ find_surplus() {
 has_left() { address[$1]=$1-node.$DOMAIN && [[ $(health "$1") == *decommissioned* ]]; } # POD
 decommission() { # POD
     has_left "$1" && return
-    is_safe_to_stop "$1" && say "Decommissioning $1" && { node "$1-node" decommission -X POST -m 0 || fail "$1 cannot leave"; }
+    is_safe_to_stop "$1" && say "Decommissioning $1" && { node_at "$1-node.$DOMAIN" decommission -X POST -m 0 || fail "$1 cannot leave"; }
+}
+
+# The nodes of an earlier release would refuse this chart's settings.
+check_image() {
+    local release=$(cassandra --version | sed -n '1s/.* //p')
+    [[ $(printf '%s\n' "${CHART_RELEASE%.*}" "$release" | sort -V | tail -n 1) == "$release" ]] ||
+        fail "The image has Ilion $release, which is older than this chart. Set image.tag to $CHART_RELEASE"
 }
 
 check() {
+    check_image
     [[ $HAS_NEW_PASSWORD != true ]] || log_in || true
     for pod in $PODS; do ! has_left "$pod" || fail "$pod has left the ring, but keeps its pod. Delete the pod to rejoin"; done
     find_surplus || { say "No node reports the ring's members, so replicaCount is not checked" && return; }
@@ -129,7 +149,7 @@ replicate_roles() {
 
 # ALTER KEYSPACE returns before the new replicas have the rows. Until they do, a lost volume loses roles.
 roles_are_replicated() {
-    node "$NAME" operations || return
+    node operations || return
     ! grep -q 'keyspace system_auth changes' /tmp/answer || ! say "Waiting for the new replicas of system_auth"
 }
 
@@ -162,7 +182,7 @@ run_scripts() {
     done
 }
 
-ring_has_only_these_pods() { node "$NAME" status && (($(jq '.nodes | length' /tmp/answer) == $(wc -w <<<"$PODS"))); }
+ring_has_only_these_pods() { node status && (($(jq '.nodes | length' /tmp/answer) == $(wc -w <<<"$PODS"))); }
 
 apply() {
     [[ $HAS_UNIQUE_NAME != true ]] ||

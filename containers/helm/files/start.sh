@@ -6,7 +6,7 @@ conf=/tmp/conf account=/var/run/secrets/kubernetes.io/serviceaccount founds=fals
 
 await() { "${@:2}" || { echo "Waiting for $1" && until "${@:2}"; do sleep 1; done; }; } # WHAT COMMAND...
 addresses_of() { nslookup -type=a "$1" 2>/dev/null | sed -n '/^Name:/,$s/^Address: *//p'; }
-answers() { curl -fs -m 2 -o /dev/null "http://$1.$DOMAIN:7199/$2"; } # SERVICE PATH
+answers() { curl -fs -m 2 -o /dev/null "http://$1:7199/$2"; } # HOST PATH
 find_own_service() { announced=$(addresses_of "$POD-node.$DOMAIN") && [[ $announced ]]; }
 kube() { # PATH [CURL_OPTION...]
     curl -sS -m 30 --cacert $account/ca.crt -H "Authorization: Bearer $(<$account/token)" "${@:2}" \
@@ -16,19 +16,25 @@ seeds_are_current() { ((SECONDS > 60)) || grep -qxF "$CASSANDRA_LISTEN_ADDRESS" 
 
 # The first pod founds the cluster, but only if every other pod reports an empty volume.
 can_start() {
-    answers "$NAME" health && return
+    for address in $(addresses_of "$CASSANDRA_SEEDS"); do answers "$address" health && return; done
     read -r first others <<<"$(</ring/pods)"
     [[ $POD != "$first" ]] || founds=true
-    for pod in $others; do $founds && answers "$pod-node" empty || founds=false; done
+    for pod in $others; do $founds && answers "$pod-node.$DOMAIN" empty || founds=false; done
     $founds || [[ -e $ILION_DATA_DIR/data/MANIFEST ]]
 }
 
-# Reads the password from its Secret, which it creates if need be. As the field manager, Helm can later take that over.
-store_password() {
-    [[ $(kube "secrets/$NAME" -o $conf/secret -w '%{http_code}') != 404 ]] || echo "${NEW_SECRET/@PASSWORD@/$password}" |
-        kube "secrets/$NAME?fieldManager=helm" -o $conf/secret -X PATCH -H 'Content-Type: application/apply-patch+yaml' -d @-
-    jq -e .data $conf/secret >/dev/null && password=$(jq -r '.data["cassandra-password"] // "" | @base64d' $conf/secret)
+random_text() { head -c "$1" /dev/urandom | base64 | tr +/ xy; } # BYTES
+
+# Sets `stored` to a key of a Secret, which it creates with the value if need be. Of several field managers, only the first succeeds.
+store() { # SECRET KEY VALUE FIELD_MANAGER
+    local manifest=${NEW_SECRET/@NAME@/$1}
+    manifest=${manifest/@KEY@/$2}
+    [[ $(kube "secrets/$1" -o $conf/secret -w '%{http_code}') != 404 ]] || echo "${manifest/@VALUE@/$3}" |
+        kube "secrets/$1?fieldManager=$4" -o $conf/secret -X PATCH -H 'Content-Type: application/apply-patch+yaml' -d @-
+    jq -e .data $conf/secret >/dev/null && stored=$(jq -r --arg key "$2" '.data[$key] // "" | @base64d' $conf/secret)
 }
+
+add_key() { printf %s "$2" | jq -Rsr --arg key "$1" '"\($key): \(tojson)"' >>$conf/cassandra.yaml; } # KEY VALUE
 
 find_load_balancer() {
     host=$(kube "services/$POD-external" --fail | jq -er '.status.loadBalancer.ingress[0] | .ip // .hostname')
@@ -62,13 +68,24 @@ if ! can_start; then
 fi
 
 # Only the founder's password takes effect.
-password=$(cat /secrets/password 2>/dev/null || head -c 18 /dev/urandom | base64 | tr +/ xy)
-if $founds && [[ ! -e /secrets/password ]]; then await "Kubernetes to store the Secret $NAME" store_password; fi
+password=$(cat /secrets/password 2>/dev/null || random_text 18)
+if $founds && [[ ! -e /secrets/password ]]; then # as the field manager, Helm can later take the Secret over
+    await "Kubernetes to store the Secret $NAME" store "$NAME" cassandra-password "$password" helm
+    password=$stored
+fi
 if [[ ! $password || $password == cassandra ]]; then
     echo "The key cassandra-password of the Secret is empty or the well-known default. Choose another password" >&2
     exit 1
 fi
-printf %s "$password" | jq -Rsr '"initial_superuser_password: \(tojson)"' | cat /chart/cassandra.yaml - >$conf/cassandra.yaml
+stored=$(cat /secrets/cluster-secret 2>/dev/null) ||
+    await "Kubernetes to store the Secret $NAME-cluster" store "$NAME-cluster" cluster-secret "$(random_text 33)" "$POD"
+if [[ ! $stored ]]; then
+    echo "The key cluster-secret of the Secret is empty or missing" >&2
+    exit 1
+fi
+cat /chart/cassandra.yaml >$conf/cassandra.yaml
+add_key initial_superuser_password "$password"
+add_key cluster_secret "$stored"
 if [[ -d /secrets/tls ]]; then
     write_keystore
     while sleep 60; do write_keystore || true; done & # the node reloads a renewed certificate

@@ -84,6 +84,14 @@ Raise replicaCount, or decommission those nodes first. See the section Remove no
 {{ if not (or .Values.dbUser.password .Values.dbUser.existingSecret) }}true{{ end }}
 {{- end }}
 
+{{/* The Secrets that the pods create, separated by spaces. */}}
+{{- define "ilion.secretsToCreate" -}}
+{{- $secrets := list }}
+{{- if include "ilion.generatesPassword" . }}{{ $secrets = append $secrets (include "ilion.name" .) }}{{ end }}
+{{- if not .Values.cluster.existingSecret }}{{ $secrets = append $secrets (print (include "ilion.name" .) "-cluster") }}{{ end }}
+{{- join " " $secrets }}
+{{- end }}
+
 {{/* The Services from which pods read their load balancer's address, separated by spaces. */}}
 {{- define "ilion.servicesToRead" -}}
 {{- $services := list }}
@@ -97,7 +105,7 @@ Raise replicaCount, or decommission those nodes first. See the section Remove no
 
 {{/* Not empty if the nodes' pods call the API of Kubernetes. */}}
 {{- define "ilion.callsKubernetes" -}}
-{{ if or (include "ilion.generatesPassword" .) (include "ilion.servicesToRead" .) }}true{{ end }}
+{{ if or (include "ilion.secretsToCreate" .) (include "ilion.servicesToRead" .) }}true{{ end }}
 {{- end }}
 
 {{- define "ilion.passwordSecret" -}}
@@ -130,21 +138,24 @@ securityContext:
   readOnlyRootFilesystem: true
 {{- end }}
 
-{{/* cassandra.yaml. files/start.sh adds the password, and the image's entry point the addresses. */}}
+{{/* cassandra.yaml. files/start.sh adds the secrets, and the image's entry point the addresses. */}}
 {{- define "ilion.config" -}}
 {{- $config := dict
   "cluster_name" .Values.cluster.name
   "endpoint_snitch" "GossipingPropertyFileSnitch"
   "auto_replace" true
   "log_to_file" false }}
+{{- $isOpen := toString .Values.config.authenticator | contains "AllowAllAuthenticator" }}
 {{- $defaults := dict
   "authenticator" "PasswordAuthenticator"
-  "authorizer" (toString .Values.config.authenticator | hasSuffix "AllowAllAuthenticator" | ternary "AllowAllAuthorizer" "CassandraAuthorizer")
+  "authorizer" ($isOpen | ternary "AllowAllAuthorizer" "CassandraAuthorizer")
   "num_tokens" 16
   "partitioner" "org.apache.cassandra.dht.Murmur3Partitioner"
   "start_native_transport" true
   "start_rpc" false
   "log_format" "json" }}
+{{- /* The check job decommissions nodes from a pod of its own. */}}
+{{- if $isOpen }}{{ $_ := set $defaults "admin_login" "never" }}{{ end }}
 {{- $keystore := "/tmp/conf/node.pem" }}
 {{- if .Values.tls.clientEncryption }}
   {{- $_ := set $config "client_encryption_options" (dict "enabled" true "keystore" $keystore) }}
@@ -161,7 +172,7 @@ securityContext:
 {{- if .Values.backup.keySecret }}{{ $_ := set $config "backup_key_file" "/secrets/backup/key" }}{{ end }}
 {{- $reserved := list "seed_provider" "listen_address" "broadcast_address" "rpc_address" "broadcast_rpc_address" "storage_port"
   "native_transport_port" "admin_port" "node_name" "cluster_tag" "may_found_cluster"
-  "initial_superuser_password" "data_file_directories" }}
+  "initial_superuser_password" "cluster_secret" "data_file_directories" }}
 {{- range $key, $value := .Values.config }}
   {{- $own := get $config $key }}
   {{- if and (kindIs "map" $own) (kindIs "map" $value) }}
@@ -183,12 +194,12 @@ securityContext:
 {{ end }}
 {{- end }}
 
-{{/* The Secret that files/start.sh creates. Its metadata lets Helm adopt it once dbUser.password is set. */}}
+{{/* A Secret that files/start.sh creates. Its metadata lets Helm adopt that of the password once dbUser.password is set. */}}
 {{- define "ilion.newSecret" -}}
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ include "ilion.name" . | quote }}
+  name: "@NAME@"
   labels:
     {{- include "ilion.selector" . | nindent 4 }}
     app.kubernetes.io/managed-by: Helm
@@ -196,5 +207,5 @@ metadata:
     {{- include "ilion.keep" . | nindent 4 }}
     meta.helm.sh/release-name: {{ quote .Release.Name }}
     meta.helm.sh/release-namespace: {{ quote .Release.Namespace }}
-stringData: {cassandra-password: "@PASSWORD@"}
+stringData: {"@KEY@": "@VALUE@"}
 {{- end }}

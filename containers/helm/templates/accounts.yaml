@@ -17,8 +17,8 @@ subjects: [{kind: ServiceAccount, name: {{ quote .account }}, namespace: {{ quot
 {{- with include "ilion.servicesToRead" . }}
 - {apiGroups: [""], resources: [services], verbs: [get], resourceNames: {{ splitList " " . | toJson }}}
 {{- end }}
-{{- if include "ilion.generatesPassword" . }}
-- {apiGroups: [""], resources: [secrets], verbs: [get, create, patch], resourceNames: [{{ include "ilion.name" . | quote }}]}
+{{- with include "ilion.secretsToCreate" . }}
+- {apiGroups: [""], resources: [secrets], verbs: [get, create, patch], resourceNames: {{ splitList " " . | toJson }}}
 {{- end }}
 {{- end }}
 

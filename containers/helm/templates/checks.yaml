@@ -30,6 +30,9 @@
   {{- if and .scaleDown.decommission (not .scaleDown.check) }}
     {{- fail "scaleDown.decommission requires scaleDown.check" }}
   {{- end }}
+  {{- if and (hasKey .config "authenticator") (not .config.authenticator) }}
+    {{- fail "config.authenticator is empty, so each node would serve only its own pod. Remove it for passwords, or set it to AllowAllAuthenticator" }}
+  {{- end }}
   {{- if eq (toString .config.admin_login) "always" }}
     {{- fail "The probes cannot log in. Set config.admin_login to except_monitoring" }}
   {{- end }}
@@ -56,6 +59,9 @@
       {{- if and $value (ne $service.type "LoadBalancer") }}
         {{- fail (printf "%s.%s has no effect unless %s.type is LoadBalancer" $section $key $section) }}
       {{- end }}
+    {{- end }}
+    {{- if and (dig "enabled" true $service) (eq $service.type "LoadBalancer") (not $service.loadBalancerSourceRanges) }}
+      {{- fail (printf "Many clouds make a load balancer public. List the clients' networks in %s.loadBalancerSourceRanges; 0.0.0.0/0 admits all" $section) }}
     {{- end }}
   {{- end }}
   {{- if and .metrics.serviceMonitor.labels (not .metrics.serviceMonitor.enabled) }}

@@ -64,6 +64,7 @@ spec:
           env:
             {{- range $key, $value := dict
               "NAME" $name
+              "CHART_RELEASE" .Chart.AppVersion
               "DOMAIN" (include "ilion.domain" .)
               "SELECTOR" (printf "app.kubernetes.io/name=%s,app.kubernetes.io/instance=%s,app.kubernetes.io/component" (.Values.nameOverride | default "ilion") .Release.Name)
               "PODS" (include "ilion.pods" .)

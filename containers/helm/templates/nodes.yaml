@@ -90,7 +90,7 @@ spec:
             - {name: CASSANDRA_LISTEN_ADDRESS, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: CASSANDRA_DC, value: {{ quote .Values.cluster.datacenter }}}
             - {name: CASSANDRA_RACK, value: {{ quote $rack }}}
-            {{- if $generates }}
+            {{- if include "ilion.secretsToCreate" . }}
             - {name: NEW_SECRET, value: {{ include "ilion.newSecret" . | fromYaml | toJson | quote }}}
             {{- end }}
             {{- if .Values.externalAccess.enabled }}
@@ -169,6 +169,10 @@ spec:
                   name: {{ include "ilion.passwordSecret" . | quote }}
                   items: [{key: cassandra-password, path: password}]
                   optional: {{ not (empty $generates) }}
+              - secret:
+                  name: {{ .Values.cluster.existingSecret | default (print $name "-cluster") | quote }}
+                  items: [{key: cluster-secret, path: cluster-secret}]
+                  optional: {{ empty .Values.cluster.existingSecret }}
               {{- with .Values.tls.certificatesSecret }}
               - secret:
                   name: {{ quote . }}

@@ -29,7 +29,9 @@ spec:
   selector: {{- include "ilion.nodeLabels" . | nindent 4 }}
   ports:
     - {name: cql, port: 9042}
+    {{- if eq .Values.service.type "ClusterIP" }}
     - {name: management, port: 7199}
+    {{- end }}
     {{- range $port, $number := eq .Values.service.type "LoadBalancer" | ternary dict $proxyPorts }}
     - {name: {{ $port }}, port: {{ $number }}}
     {{- end }}

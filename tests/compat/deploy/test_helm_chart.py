@@ -11,6 +11,8 @@ from helm_chart import CHART, annotations, chart_of, environment, helm, of_kind,
 
 VERSION = (ROOT / 'VERSION').read_text().strip()
 SET = 'StatefulSet', 'shop-ilion-rack1'
+PRIVATE = {'loadBalancerSourceRanges': ['10.0.0.0/8']}
+GIVEN_SECRETS = {'dbUser': {'password': 'a'}, 'cluster': {'existingSecret': 'a'}}
 
 
 def test_the_chart_has_the_version_of_the_image():
@@ -58,9 +60,21 @@ def test_only_a_value_permits_the_deletion_of_claims(deletes):
 
 
 @pytest.mark.parametrize('user, generates', [({}, True), ({'password': 'a'}, False), ({'existingSecret': 'a'}, False)])
-def test_pods_have_access_to_kubernetes_only_to_store_a_random_password(user, generates):
-    objects = render(dbUser=user)
+def test_pods_have_access_to_kubernetes_only_to_store_random_secrets(user, generates):
+    [rule] = render(dbUser=user)['Role', 'shop-ilion']['rules']
+    assert rule['resourceNames'] == ['shop-ilion'] * generates + ['shop-ilion-cluster']
+    objects = render(dbUser=user, cluster={'existingSecret': 'ring'})
     assert pod_of(objects[SET])['automountServiceAccountToken'] == (('Role', 'shop-ilion') in objects) == generates
+    assert {'name': 'ring', 'items': [{'key': 'cluster-secret', 'path': 'cluster-secret'}], 'optional': False} in [
+        source['secret'] for source in pod_of(objects[SET])['volumes'][-1]['projected']['sources']]
+
+
+@pytest.mark.parametrize('kind', ['NodePort', 'LoadBalancer'])
+def test_no_service_publishes_the_management_port(kind):
+    service = {'type': kind} | (PRIVATE if kind == 'LoadBalancer' else {})
+    objects = render(service=service, externalAccess={'enabled': True} | PRIVATE)
+    published = [item['spec']['ports'] for item in of_kind(objects, 'Service').values() if 'type' in item['spec']]
+    assert published == [[{'name': 'cql', 'port': 9042}]] * 4
 
 
 def test_the_check_gets_a_new_password_before_it_is_stored():
@@ -149,7 +163,7 @@ def test_an_upgrade_from_release_0_7_0_replaces_no_object(tmp_path):
 
 
 def test_external_services_have_only_the_ports_of_clients():
-    objects = render(dbUser={'password': 'a'}, config={'start_rpc': True}, service={'type': 'NodePort'}, externalAccess={
+    objects = render(**GIVEN_SECRETS, config={'start_rpc': True}, service={'type': 'NodePort'}, externalAccess={
         'enabled': True, 'addresses': {'shop-ilion-rack1-0': 'db0.example.org'}, 'loadBalancerSourceRanges': ['10.0.0.0/8'],
         'loadBalancerClass': 'example.org/private', 'annotations': {'a': 'all', 'b': 'all'},
         'annotationsByPod': {'shop-ilion-rack1-1': {'b': 'own'}}})
@@ -172,8 +186,9 @@ def test_external_services_have_only_the_ports_of_clients():
 def test_proxy_ports_are_open_but_not_on_a_load_balancer(kind):
     config = {'native_transport_port_proxy_protocol': 9043, 'native_transport_port_ssl_proxy_protocol': 0,
               'rpc_port_proxy_protocol': '9161', 'proxy_protocol_trusted_networks': ['10.0.0.0/8']}
-    objects = render(replicaCount=1, config=config, service={'type': kind}, externalAccess={
-        'enabled': True, 'type': kind, 'addresses': {'shop-ilion-rack1-0': '192.0.2.1'}})
+    service = {'type': kind} | (PRIVATE if kind == 'LoadBalancer' else {})
+    objects = render(replicaCount=1, config=config, service=service, externalAccess=service | {
+        'enabled': True, 'addresses': {'shop-ilion-rack1-0': '192.0.2.1'}})
     assert [port['port'] for port in objects['NetworkPolicy', 'shop-ilion']['spec']['ingress'][0]['ports']] == [
         7199, 9042, 9160, 9043, 9161]
     opened = {name for name, item in of_kind(objects, 'Service').items()
@@ -182,13 +197,13 @@ def test_proxy_ports_are_open_but_not_on_a_load_balancer(kind):
 
 
 def test_given_addresses_need_no_access_to_kubernetes():
-    objects = render(dbUser={'password': 'a'}, replicaCount=1, externalAccess={
+    objects = render(**GIVEN_SECRETS, replicaCount=1, externalAccess={
         'enabled': True, 'type': 'ClusterIP', 'addresses': {'shop-ilion-rack1-0': '192.0.2.1', 'shop-ilion-rack1-1': '192.0.2.2'}})
     assert not pod_of(objects[SET])['automountServiceAccountToken'] and ('Role', 'shop-ilion') not in objects
 
 
 def test_more_load_balancers_restart_no_pod():
-    three, five = (render(replicaCount=count, externalAccess={'enabled': True})[SET] for count in (3, 5))
+    three, five = (render(replicaCount=count, externalAccess={'enabled': True} | PRIVATE)[SET] for count in (3, 5))
     assert three['spec']['template'] == five['spec']['template']
 
 
@@ -235,9 +250,14 @@ def test_the_nodes_accept_the_name_that_the_jobs_use(given):
     ({'affinity': {'podAntiAffinity': {}}, 'podAntiAffinityPreset': 'hard'}, 'only one'),
     ({'service': {'loadBalancerSourceRanges': ['10.0.0.0/8']}}, 'unless service.type is LoadBalancer'),
     ({'externalAccess': {'enabled': True, 'type': 'NodePort'}}, 'Set externalAccess.addresses.shop-ilion-rack1-0'),
-    ({'externalAccess': {'enabled': True, 'addresses': {'ilion-0': 'a'}}}, 'not a pod of this release'),
+    ({'externalAccess': {'enabled': True, 'addresses': {'ilion-0': 'a'}} | PRIVATE}, 'not a pod of this release'),
     ({'externalAccess': {'enabled': True, 'addresses': {'shop-ilion-rack1-0': 'a:9042'}}}, 'a:9042'),
-    ({'externalAccess': {'enabled': True, 'addresses': {'shop-ilion-rack1-0': 'a', 'shop-ilion-rack1-1': 'a'}}}, 'of its own'),
+    ({'externalAccess': {'enabled': True, 'addresses': {'shop-ilion-rack1-0': 'a', 'shop-ilion-rack1-1': 'a'}} | PRIVATE},
+     'of its own'),
+    ({'externalAccess': {'enabled': True}}, 'networks in externalAccess.loadBalancerSourceRanges'),
+    ({'service': {'type': 'LoadBalancer'}}, 'networks in service.loadBalancerSourceRanges'),
+    ({'config': {'authenticator': ''}}, 'serve only its own pod'),
+    ({'config': {'cluster_secret': 'a'}}, 'Remove config.cluster_secret'),
 ])
 def test_refusals(values, message):
     done = helm('template', 'shop', **values)

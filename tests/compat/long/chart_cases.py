@@ -75,7 +75,9 @@ def await_ring(kube):
 def test_scripts_run_once_across_an_upgrade_from_0_7_0_and_new_volumes(kube, earlier):
     assert 'Running shop.cql' in kube.deploy(chart=earlier, initDB=SCRIPTS)
     execute(kube, 'UPDATE shop.prices SET price = 20 WHERE item = 1', 'DROP ROLE shop')
-    log = kube.deploy(image={'repository': 'ilion', 'tag': '0.7.0'}, initDB=SCRIPTS)
+    code, log = kube.attempt(image={'repository': 'ilion', 'tag': '0.7.0'}, initDB=SCRIPTS)
+    assert code == 64 and 'older than this chart' in log
+    log = kube.deploy(initDB=SCRIPTS, config={'internode_authenticator': 'AllowAllInternodeAuthenticator'})
     assert log.count('Restarting') == 3 and 'Running' not in log and 'Setting the replication' not in log
     assert 'Running' not in kube.deploy(chart=earlier, initDB=SCRIPTS)
     more = SCRIPTS | {'then.cql': 'CREATE TABLE shop.once (key int PRIMARY KEY);'}
@@ -109,6 +111,18 @@ def test_a_failed_script_runs_again_and_a_chosen_replication_stays(kube):
     assert re.findall('Running (.*)', log) == ['b.cql'] and 'Setting the replication' not in log
 
 
+def test_the_secret_outlasts_the_password_and_can_be_changed(kube):
+    kube.deploy(replicaCount=2)
+    execute(kube, "ALTER ROLE cassandra WITH PASSWORD = 'another'")
+    kube.secrets['ilion']['cassandra-password'] = 'another'
+    kube.deploy()
+    first = kube.secrets.pop('ilion-cluster')
+    assert kube.deploy(podAnnotations={'restart': '1'}).count('Restarting') == 3 and kube.secrets['ilion-cluster'] != first
+    kube.restart(PODS[0], new_claim=True)
+    await_ring(kube)
+    assert not any(kube.secrets['ilion-cluster']['cluster-secret'] in pod.output.read_text() for pod in kube.pods.values())
+
+
 def test_without_passwords(kube):
     values = {'initDB': {'shop.cql': table(1)}}
     assert 'Running shop.cql' in kube.deploy(replicaCount=2, config=NO_PASSWORDS, **values)
@@ -132,7 +146,9 @@ def test_drivers_learn_the_external_addresses(kube):
                    patience_s=300)
         kube.balancers[f'{PODS[2]}-external'] = {'ip': late}
     threading.Thread(target=provide, daemon=True).start()
-    kube.deploy(externalAccess={'enabled': True, 'addresses': {PODS[0]: given}}, **values)
+    private = {'loadBalancerSourceRanges': ['10.0.0.0/8']}
+    kube.deploy(externalAccess={'enabled': True, 'addresses': {PODS[0]: given}, **private}, **values,
+                service={'type': 'LoadBalancer', **private})
     with connected(kube, given) as session:
         assert coordinators(session) == set(addresses)
         kube.restart(PODS[1])

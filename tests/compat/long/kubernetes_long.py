@@ -481,7 +481,8 @@ def test_a_client_outside(kube, namespace):
                'securityContext': {'allowPrivilegeEscalation': False, 'capabilities': {'drop': ['ALL']}}}
     machine = {'key': 'kubernetes.io/hostname', 'operator': 'Exists'}
     values = SMALL | {
-        'initDB': {'shop.cql': SCRIPT}, 'externalAccess': {'enabled': True}, 'service': {'type': 'NodePort'},
+        'initDB': {'shop.cql': SCRIPT}, 'service': {'type': 'NodePort'},
+        'externalAccess': {'enabled': True, 'loadBalancerSourceRanges': ['10.0.0.0/8']},
         'extraContainers': [sidecar], 'extraInitContainers': [sidecar | {'name': 'prepare', 'command': ['true']}],
         'affinity': {'nodeAffinity': {'requiredDuringSchedulingIgnoredDuringExecution': {
             'nodeSelectorTerms': [{'matchExpressions': [machine]}]}}},

@@ -134,12 +134,16 @@ class Pod:
 
 class MockKubernetes:
     """One release, `ilion`. `claims` has the annotations of each claim, `balancers` the ingress of each Service that has
-    one, and `hosts` further DNS names."""
+    one, `hosts` further DNS names, and `secrets` the keys of each Secret that has a password or the cluster's secret."""
 
     def __init__(self, directory):
         self.dir, self.lock, self.numbers, self.slots = directory, threading.RLock(), itertools.count(2), {}
-        self.objects, self.pods, self.claims, self.balancers, self.hosts, self.password = {}, {}, {}, {}, {}, None
+        self.objects, self.pods, self.claims, self.balancers, self.hosts, self.secrets = {}, {}, {}, {}, {}, {}
         self.add_image(VERSION, require_program())
+
+    @property
+    def password(self):
+        return self.secrets.get('ilion', {}).get('cassandra-password')
 
     def add_image(self, tag, iliond):
         image = self.dir / f'ilion:{tag}'
@@ -160,6 +164,8 @@ class MockKubernetes:
         write(root / 'resolv.conf', f'nameserver {MACHINE}\n')
         if self.password:
             write(root / 'secrets/password', self.password)
+        if 'ilion-cluster' in self.secrets:
+            write(root / 'secrets/cluster-secret', self.secrets['ilion-cluster']['cluster-secret'])
         if pod_of(workload).get('automountServiceAccountToken', True):
             write(root / ACCOUNT / 'token', pod_of(workload)['serviceAccountName'])
             shutil.copy(self.dir / 'api.crt', root / ACCOUNT / 'ca.crt')
@@ -212,8 +218,10 @@ class MockKubernetes:
         if kind == 'services':
             return {'status': {'loadBalancer': {'ingress': [self.balancers[name]]} if name in self.balancers else {}}}
         if kind == 'secrets':
-            self.password = body['stringData']['cassandra-password'] if verb == 'patch' else self.password
-            return self.password and {'data': {'cassandra-password': base64.b64encode(self.password.encode()).decode()}}
+            if verb == 'patch' and self.secrets.setdefault(name, body['stringData']) != body['stringData']:
+                return {'code': 409}  # another field manager has set the key
+            keys = self.secrets.get(name)
+            return keys and {'data': {key: base64.b64encode(text.encode()).decode() for key, text in keys.items()}}
         self.claims[name] |= body.get('metadata', {}).get('annotations', {})
         return {'metadata': {'annotations': self.claims[name]}}
 
@@ -261,7 +269,9 @@ class MockKubernetes:
         if code:
             return code, checked
         with self.lock:
-            self.objects, self.password = objects, values.get('dbUser', {}).get('password', self.password)
+            self.objects = objects
+            if password := values.get('dbUser', {}).get('password'):
+                self.secrets['ilion'] = {'cassandra-password': password}
             self.reconcile()
         code, applied = self.run_job(objects, 'apply')
         return code, checked + applied
