@@ -36,7 +36,7 @@ fetch() { apt install --no-remove --no-install-recommends --reinstall --download
 fetch 2>/dev/null || { apt update; fetch; }''',
     version='dpkg-deb --field /var/cache/ilion-cluster/ilion.deb Version',
     check_config='''cd /var/cache/ilion-cluster; dpkg-deb --control ilion.deb control
-[ ! -e control/preinst ] || sh control/preinst upgrade''',
+[ ! -e control/preinst ] || sh control/preinst upgrade "$(dpkg-query -W -f '${Version}' ilion)"''',
     install=APT + '''apt install --no-remove --no-install-recommends --reinstall /var/cache/ilion-cluster/ilion.deb
 rm -r /var/cache/ilion-cluster
 dpkg-query -W -f '${Version}' ilion''')

@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from conftest import ROOT, Node, require_program
+from debian_package import preinst
 
 TABLE = (ROOT / 'config/deleted_keys.def').read_text()
 ADVICE = dict(re.findall(r'(?m)^DELETED\("(.*)", "(.*)"\)$', TABLE))
@@ -23,12 +24,6 @@ def add(node, text):
     path = pathlib.Path(node.dir, 'conf/cassandra.yaml')
     path.write_text(path.read_text() + text)
     return len(path.read_text().splitlines())
-
-
-def preinst(conf, action='upgrade'):
-    """Runs the script as debian/rules completes it."""
-    script = (ROOT / 'debian/ilion.preinst').read_text().replace('#DELETED_KEYS#', TABLE)
-    return subprocess.run(['sh', '-c', script, 'preinst', action], env={'CASSANDRA_CONF': conf}, capture_output=True, text=True)
 
 
 def test_the_package_can_read_every_row():

@@ -1,4 +1,5 @@
 """meson install, the generated manual pages and completions, and what a node reports to systemd."""
+import hashlib
 import json
 import os
 import re
@@ -9,6 +10,9 @@ import subprocess
 import pytest
 
 from conftest import ROOT, Node, require_program
+from debian_package import preinst
+
+LOCAL, PUBLIC = (f'listen_address: 127.0.0.1\nrpc_address: {address}\n' for address in ('localhost', '"10.0.0.1"'))
 
 
 def run(*command):
@@ -56,6 +60,48 @@ def test_purge_removes_only_the_node_log(tmp_path):
     (tmp_path / kept[2]).unlink()
     (tmp_path / kept[2]).parent.rmdir()
     assert run(*purge).count('Files remain') == 2 and not (tmp_path / 'var/lib/ilion').exists()
+
+
+def stub(path, output):
+    path.write_text(f"#!/bin/sh\necho '{output}'\n")
+    path.chmod(0o755)
+
+
+@pytest.mark.parametrize('text, options, is_refused', [
+    (LOCAL, '', False),
+    (LOCAL + '# admin_address: 10.0.0.1\nlisten_interface:\n', '#JVM_OPTS=-Dcassandra.settings.rpc_address=10.0.0.1', False),
+    (PUBLIC, '', True),
+    (PUBLIC + '# authenticator: AllowAllAuthenticator\ninternode_authenticator: AllowAllInternodeAuthenticator\n', '', True),
+    (PUBLIC + 'authenticator:  # none\nnum_tokens: 4\n', '', True),
+    (PUBLIC + 'authenticator: null\n', '', True),
+    (PUBLIC + 'authenticator: "AllowAllAuthenticator"\n', '', False),
+    (PUBLIC + 'authenticator:\n  # a note\n  class_name: PasswordAuthenticator\n', '', False),
+    (PUBLIC + 'authenticator: {class_name: PasswordAuthenticator}\n', '', False),
+    ('{"rpc_address": "0.0.0.0", "authenticator": "PasswordAuthenticator"}', '', False),
+    (PUBLIC, 'JVM_EXTRA_OPTS="-Da=b -Dcassandra.settings.authenticator=PasswordAuthenticator"', False),
+    (LOCAL, 'JVM_EXTRA_OPTS="-Dcassandra.settings.listen_address=10.0.0.1"', True),
+    (LOCAL + 'admin_address: 0.0.0.0\n', '', True),
+    ('listen_interface: eth0\nrpc_address: ::1\n', '', True),
+    ('listen_interface: lo\nrpc_address: ::1\n', '', False),
+    ('rpc_address: 127.0.0.1\n', '', True)])
+def test_an_upgrade_stops_before_it_closes_a_node(tmp_path, text, options, is_refused):
+    (tmp_path / 'cassandra.yaml').write_text(text)
+    (tmp_path / 'options').write_text(options + '\n')
+    stub(tmp_path / 'getent', '10.0.0.1 STREAM db1')
+    done = preinst(tmp_path)
+    assert done.returncode == is_refused == ('authenticator: AllowAllAuthenticator' in done.stderr), done.stderr
+    assert preinst(tmp_path, installed='0.9.0').returncode == 0
+
+
+def test_an_unchanged_file_would_lose_its_authenticator(tmp_path):
+    file, text = tmp_path / 'cassandra.yaml', LOCAL + 'authenticator: AllowAllAuthenticator\n'
+    file.write_text(text)
+    stub(tmp_path / 'dpkg-query', f' {file} {hashlib.md5(text.encode()).hexdigest()}')
+    assert preinst(tmp_path).returncode == 0
+    (tmp_path / 'options').write_text('JVM_EXTRA_OPTS=-Dcassandra.settings.rpc_address=0.0.0.0\n')
+    assert 'would be replaced' in preinst(tmp_path).stderr
+    file.write_text(text + '# open\n')
+    assert preinst(tmp_path).returncode == 0
 
 
 def test_manual_pages(prefix):
