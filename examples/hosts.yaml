@@ -11,4 +11,3 @@ datacenters:
             - {host: admin@east2.example.org, address: 10.2.0.12}
             - {host: admin@east3.example.org, address: 10.2.0.13}
         racks: [a, b, c]
-secure: true

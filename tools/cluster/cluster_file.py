@@ -257,7 +257,7 @@ def read_datacenters(root: Entry, plan: Plan) -> None:
 
 def on_machines(machines: list[Machine]) -> Layout:
     """One data center with one rack."""
-    layout = Layout()
+    layout = Layout(secure=True)
     nodes = add_nodes(layout, 'DC1', machines, ['rack1'] * len(machines))
     layout.seeds = [node.address or node.machine for node in nodes[:2]]
     return layout
@@ -341,8 +341,7 @@ def read_layout(root: Entry, plain: Any, name: str, machines: list[Machine]) -> 
         layout.notes.append(f'these hosts get no node: {", ".join(machine for machine, _ in plan.machines)}')
     if 'vnodes' in parts:
         layout.vnodes = parts['vnodes'].number(1, 1536)
-    if 'secure' in parts:
-        layout.secure = parts['secure'].flag()
+    layout.secure = parts['secure'].flag() if 'secure' in parts else layout.remote
     if 'ssh_config' in parts:
         layout.ssh_config = parts['ssh_config'].text() if layout.remote else parts['ssh_config'].fail('needs hosts')
     if 'cassandra.yaml' in parts:

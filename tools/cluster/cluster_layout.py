@@ -77,6 +77,11 @@ class Layout:
     def own_network(self) -> bool:
         return not self.remote and not all(node.address.startswith('127.') for node in self.nodes)
 
+    @property
+    def has_own_logins(self) -> bool:
+        """Whether the user has turned logins on, with the cluster file or set."""
+        return not self.secure and 'AllowAll' not in str(self.settings.get('authenticator') or 'AllowAll')
+
     def turn_of(self, node: Node) -> int:
         """How many nodes precede it in its rack; 0 if its data center has no other rack."""
         if all(other.place == node.place for other in self.nodes if other.place[0] == node.place[0]):

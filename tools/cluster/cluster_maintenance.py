@@ -75,7 +75,7 @@ def warn_of_expiry(cluster: Cluster, nodes: list[Node]) -> None:
 def renew(cluster: Cluster, days: int, within_days: int | None) -> None:
     """The CA keeps its key and its name, so old and new certificates trust each other, and the order does not matter."""
     if not cluster.layout.secure:
-        raise Failure(f"'{cluster.name}' was created without --secure, and has no certificates of this tool")
+        raise Failure(f"'{cluster.name}' is not secured, and has no certificates of this tool")
     security, nodes, steps = cluster.security, cluster.layout.nodes, cluster.resume(f'renew {days}')
     if within_days is not None and not steps.has_begun():
         time, errors = first_expiry(cluster, nodes)

@@ -83,6 +83,8 @@ def print_how_to_connect(cluster: Cluster) -> None:
             print(f'    {"" if INSTALLED else "bin/"}{command}')
     if layout.secure:
         print(f'The password of {SUPERUSER} is in {security.passwords}. Clients must trust {security.ca}.')
+    elif layout.remote and not layout.has_own_logins:
+        print('The cluster has no passwords. Anyone who reaches a node can read and change all data.')
     host = layout.admin_address(first)
     url = f'{"https" if layout.secure else "http"}://{f"[{host}]" if ":" in host else host}:{admin}/'
     print(f'Dashboard, on every node:            {url}{" (inside their network)" if layout.own_network else ""}')

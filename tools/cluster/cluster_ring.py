@@ -215,7 +215,17 @@ class Cluster(abc.ABC):
         if self.layout.secure:
             settings |= self.security.settings(self.conf(node))
             files |= self.security.node_files(self.names_of(node))
+        else:
+            settings |= cluster_config.open_settings(self.layout)
         self.configure(node, cluster_config.overlay(settings, self.layout.settings), files)
+
+    def share_secret(self, nodes: list[Node]) -> None:
+        """Gives new nodes the members' secret. A secured cluster's nodes prove their certificates instead."""
+        if not nodes or not self.layout.has_own_logins or self.layout.settings.get('cluster_secret'):
+            return
+        member = self.first_running([node for node in self.settled() if node not in nodes])
+        if secret := self.ask(member, 'GET cluster/secret', tolerate=(HTTPStatus.NOT_FOUND,)).get('secret'):
+            in_parallel(nodes, lambda node: self.configure(node, {'cluster_secret': secret}, {}))
 
     def is_running(self, node: Node) -> bool:
         """False also for a machine that cannot be reached."""
@@ -342,7 +352,10 @@ class Cluster(abc.ABC):
         if self.layout.secure:
             self.security.create(self.name)
         in_parallel(self.layout.nodes, self.make_node)
-        self.start(self.layout.nodes)
+        [founder] = self.nodes(self.layout.seeds[:1])  # only the first seed founds a cluster
+        self.start([founder])
+        self.share_secret(self.others(founder))
+        self.start(self.others(founder))
         if self.layout.secure:
             self.create_superuser()
         self.wait_for_health(self.layout.nodes)

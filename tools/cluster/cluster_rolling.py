@@ -165,8 +165,8 @@ def prepare_upgrade(cluster: Cluster, node: Node) -> str:
     try:
         cluster.check_upgrade(node)
     except Failure as e:
-        raise Failure(f'{e}\nIlion {version} would not start on {node.name}, so the node was not stopped. To remove a setting from '
-                      f'all nodes: {PROGRAM} set {cluster.name} KEY=') from None
+        raise Failure(f'{e}\nIlion {version} would not work on {node.name}, so the node was not stopped. To change a setting of '
+                      f'all nodes: {PROGRAM} set {cluster.name} KEY=VALUE, with an empty value to remove it') from None
     return version
 
 

@@ -61,6 +61,9 @@ def parse(assignments: list[str]) -> Settings:
             if key in keys.split():
                 raise Failure(f'{key} cannot be set on a running cluster: {reason}')
         value = load_yaml(text) if text.startswith(('[', '{', '"', "'")) else plain_value(text.strip())
+        if name == 'authenticator' and value is None:
+            raise Failure('without an authenticator, a node serves only its own machine; name PasswordAuthenticator or '
+                          'AllowAllAuthenticator')
         for option in reversed(options):
             value = {option: value}
         settings = cluster_config.overlay(settings, {key: value})

@@ -31,7 +31,8 @@ Options:
   --nodes N                       create: the number of nodes on this machine
   --vnodes N                      create: the number of tokens of each node (default: 16)
   --hosts HOST,...                create: the machines, as ssh names them
-  --secure                        create: set up passwords, and TLS with a certificate authority of the cluster's own
+  --secure                        create: passwords, and TLS with the cluster's own certificate authority (default on hosts)
+  --insecure                      create: neither, so that anyone who reaches a node can read and change all data
   --auto-replace                  create: a node that has lost its disk replaces itself when it starts
   --backup-destination URL        create: where backups go, a directory or s3://BUCKET/PATH?endpoint=URL&region=NAME
   --backup-schedule WHEN          create: hourly, daily, weekly, an interval such as 6h, or a crontab line
@@ -170,19 +171,21 @@ def read_file(name: str, options: Options, machines: list[cluster_file.Machine])
 def plan(name: str, options: Options) -> Layout:
     if '--nodes' in options and options.keys() & {'--file', '--hosts'}:
         usage('--nodes cannot be combined with -f or --hosts')
+    if options.keys() >= {'--secure', '--insecure'}:
+        usage('--secure cannot be combined with --insecure')
     machines = [(machine('--hosts', text), '') for text in options['--hosts'].split(',')] if '--hosts' in options else []
     layout = read_file(name, options, machines) or (
         cluster_file.on_machines(machines) if machines else on_loopback(number(options, '--nodes', 3, 1, 99)))
     cluster_file.check_layout(layout)
     layout.vnodes = number(options, '--vnodes', layout.vnodes, 1, 1536)
-    layout.secure |= '--secure' in options
+    layout.secure = (layout.secure or '--secure' in options) and '--insecure' not in options
     if '--auto-replace' in options:
         layout.settings['auto_replace'] = True
     if 'node_name' in layout.settings:
         raise Failure('each node has a node_name of its own, which the tool sets; remove it from the file')
     cluster_backup.plan(layout, options)
     if layout.secure and (keys := layout.settings.keys() & {'authenticator', 'initial_superuser_password'}):
-        raise Failure(f'a secured cluster sets {min(keys)} itself; remove it from the file')
+        raise Failure(f'a secured cluster sets {min(keys)} itself; remove it from the file, or use --insecure to set up your own')
     return layout
 
 
@@ -381,7 +384,8 @@ def destroy(cluster: Cluster, names: list[str], options: Options) -> None:
 
 # The function, the least and the most arguments after NAME, and the options.
 COMMANDS: dict[str, tuple[Command | None, int, int, list[str]]] = {
-    'create': (None, 0, 0, ['file=', 'nodes=', 'vnodes=', 'hosts=', 'secure', 'auto-replace', 'package=', *cluster_backup.OPTIONS]),
+    'create': (None, 0, 0, ['file=', 'nodes=', 'vnodes=', 'hosts=', 'secure', 'insecure', 'auto-replace', 'package=',
+                            *cluster_backup.OPTIONS]),
     'status': (status, 0, 0, []),
     'start': (start, 0, ANY, []),
     'stop': (stop, 0, ANY, []),

@@ -28,6 +28,7 @@ import cluster_file  # noqa: E402
 import cluster_keyspaces  # noqa: E402
 import cluster_placement  # noqa: E402
 import cluster_settings  # noqa: E402
+import ilion_cluster  # noqa: E402
 from cluster_layout import Layout, Node  # noqa: E402
 from cluster_ssh import RemoteCluster  # noqa: E402
 
@@ -71,6 +72,7 @@ def read(tmp_path, text, name='MultiDC', hosts=()):
     ('destroy demo 3', 2, 'Usage:'),
     ('create demo --yes', 2, '--yes'),
     ('create demo --nodes 2 --hosts a', 2, 'cannot be combined'),
+    ('create demo --secure --insecure', 2, 'cannot be combined'),
     ('create -- --help', 1, 'cannot begin with -'),
     ('create ../demo', 1, 'letters, digits'),
     ('create demo --nodes 0', 1, 'from 1 to 99'),
@@ -108,6 +110,16 @@ def test_destroy_asks_before_it_touches_hosts(tool, tmp_path):
         assert 'nothing was deleted' in tool('destroy', 'shop', data=answer)[1] and not list(tmp_path.glob('ssh.*'))
     status, output = tool('destroy', 'shop', data='shop\n')
     assert status == 1 and 'Try again' in output and list(tmp_path.glob('ssh.*')) and (tool.clusters / 'shop').exists()
+
+
+@pytest.mark.parametrize('text, options, is_secure', [
+    ('', {'--hosts': 'a'}, True), ('', {'--hosts': 'a', '--insecure': ''}, False), ('', {}, False), ('', {'--secure': ''}, True),
+    ('hosts: [a]', {}, True), ('hosts: [a]\nsecure: false', {}, False), ('hosts: [a]\nsecure: true', {'--insecure': ''}, False),
+    (CASSANDGO, {}, False), ('MultiDC: [{region: eu, nodes: 1}]', {'--hosts': 'a'}, True)])
+def test_a_cluster_on_hosts_is_secured_unless_told_otherwise(tmp_path, monkeypatch, text, options, is_secure):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / 'c.yaml').write_text(text)
+    assert ilion_cluster.plan('MultiDC', options | ({'--file': 'c.yaml'} if text else {})).secure == is_secure
 
 
 def test_hosts_example():
@@ -194,11 +206,12 @@ def test_assignments_change_only_what_they_name():
     ('nodetool shop', 2, 'Usage:'),
     ('nodetool shop decommission', 2, 'name one with --on'),
     ('nodetool shop --on db9 flush', 1, "has no 'db9'"),
-    ('renew shop', 1, 'without --secure'),
+    ('set shop authenticator=', 1, 'serves only its own machine'),
+    ('renew shop', 1, 'is not secured'),
 ])
 def test_refusals_touch_no_host(tool, tmp_path, arguments, status, text):
     (tool.clusters / 'shop').mkdir()
-    read(tmp_path, 'hosts: [{host: db1, address: 10.0.0.1}, {host: db2, address: 10.0.0.2}]').store(
+    read(tmp_path, 'hosts: [{host: db1, address: 10.0.0.1}, {host: db2, address: 10.0.0.2}]\nsecure: false').store(
         tool.clusters / 'shop/cluster.json')
     found, output = tool(*arguments.split())
     assert found == status and text in output and not list(tmp_path.glob('ssh.*')), output

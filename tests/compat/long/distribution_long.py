@@ -126,7 +126,7 @@ def test_ilion_cluster_deploys_the_archive_to_hosts_without_a_package_manager(ar
             return run('nsenter', f'--target={hosts[0].init()}', '--net', ROOT / 'scripts/cluster', *arguments,
                        env=dict(os.environ, ILION_CLUSTERS=str(tmp_path / 'clusters')))
 
-        assert cluster('create', 'shop', '-f', tmp_path / 'cluster.yaml', '--package', archive).count('\nUN ') == 2
+        assert cluster('create', 'shop', '-f', tmp_path / 'cluster.yaml', '--insecure', '--package', archive).count('\nUN ') == 2
         hosts[0].run('cqlsh 10.0.0.11', data=KEYSPACE % ('DC1', 2) + 'CONSISTENCY ALL;' + JOB)
         assert hosts[1].run('ps -o user= -C iliond; systemctl is-enabled ilion') == 'ilion\nenabled\n'
 
