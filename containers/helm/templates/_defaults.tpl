@@ -5,6 +5,7 @@
   "affinity" dict "topologySpreadConstraints" list "extraContainers" list "extraInitContainers" list }}
 {{- $sections := dict
   "scaleDown" (dict "check" true "decommission" false "deleteClaims" false)
+  "cluster" (dict "existingSecret" "")
   "persistence" (dict "labels" dict "annotations" dict)
   "serviceAccount" (dict "create" true "name" "" "annotations" dict)
   "service" (dict "type" "ClusterIP" "annotations" dict "loadBalancerClass" "" "loadBalancerSourceRanges" list)

@@ -63,7 +63,7 @@ def test_purge_removes_only_the_node_log(tmp_path):
 
 
 def stub(path, output):
-    path.write_text(f"#!/bin/sh\necho '{output}'\n")
+    path.write_text(f'#!/bin/sh\necho "{output}"\n')
     path.chmod(0o755)
 
 
@@ -87,7 +87,8 @@ def stub(path, output):
 def test_an_upgrade_stops_before_it_closes_a_node(tmp_path, text, options, is_refused):
     (tmp_path / 'cassandra.yaml').write_text(text)
     (tmp_path / 'options').write_text(options + '\n')
-    stub(tmp_path / 'getent', '10.0.0.1 STREAM db1')
+    stub(tmp_path / 'uname', 'db1')
+    stub(tmp_path / 'getent', '$([ $2 = db1 ] && echo 10.0.0.1 || echo 127.0.0.1) STREAM $2')
     done = preinst(tmp_path)
     assert done.returncode == is_refused == ('authenticator: AllowAllAuthenticator' in done.stderr), done.stderr
     assert preinst(tmp_path, installed='0.9.0').returncode == 0
