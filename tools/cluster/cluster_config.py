@@ -47,12 +47,6 @@ def node_settings(name: str, layout: Layout, node: Node) -> dict[str, Any]:
     return settings | seed_settings(layout, node)
 
 
-def open_settings(layout: Layout) -> dict[str, Any]:
-    """For a cluster that is not secured. In its own network, every client is a program of the user's."""
-    is_managed_by_clients = layout.own_network and not layout.has_own_logins
-    return {'authenticator': 'AllowAllAuthenticator'} | ({'admin_login': 'never'} if is_managed_by_clients else {})
-
-
 def identity_settings(layout: Layout, node: Node) -> dict[str, Any]:
     return {'node_name': node.name} | ({} if layout.creating else {'may_found_cluster': False})
 

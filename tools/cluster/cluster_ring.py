@@ -16,13 +16,14 @@ from typing import Any
 import cluster_backup
 import cluster_config
 import cluster_http
-from cluster_env import PROGRAM, Failure
+from cluster_env import PROGRAM, Failure, warn
 from cluster_layout import Host, Layout, Node
 from cluster_process import in_parallel, pause, retry, took
 from cluster_security import SUPERUSER, Login, Security
 from cluster_steps import Steps
 
 AUTH_REPLICAS = 3
+AGREEMENT_S = 5  # for the members to agree on a secret, after the last one has started with passwords
 TURN_S = 1.5  # for a node to allocate its tokens; below the 5 s within which new nodes join in one change
 RESERVED = """add allow alter and apply asc authorize batch begin by columnfamily create default delete desc describe drop entries
     execute from full grant if in index infinity insert into is keyspace limit materialized mbean mbeans modify nan norecursive not
@@ -216,16 +217,30 @@ class Cluster(abc.ABC):
             settings |= self.security.settings(self.conf(node))
             files |= self.security.node_files(self.names_of(node))
         else:
-            settings |= cluster_config.open_settings(self.layout)
+            settings['authenticator'] = 'AllowAllAuthenticator'
         self.configure(node, cluster_config.overlay(settings, self.layout.settings), files)
 
-    def share_secret(self, nodes: list[Node]) -> None:
-        """Gives new nodes the members' secret. A secured cluster's nodes prove their certificates instead."""
-        if not nodes or not self.layout.has_own_logins or self.layout.settings.get('cluster_secret'):
+    def adopt_secret(self, nodes: list[Node]) -> None:
+        """Makes the members' secret a setting, in these nodes' files and for later ones, because an empty node needs it.
+
+        A secured cluster's nodes have certificates instead. A ring that has not agreed on a secret admits every node.
+        """
+        if not self.layout.has_own_logins or self.layout.settings.get('cluster_secret'):
             return
-        member = self.first_running([node for node in self.settled() if node not in nodes])
-        if secret := self.ask(member, 'GET cluster/secret', tolerate=(HTTPStatus.NOT_FOUND,)).get('secret'):
-            in_parallel(nodes, lambda node: self.configure(node, {'cluster_secret': secret}, {}))
+        member = self.first_running(nodes)
+        try:
+            answer = retry(lambda: self.ask(member, 'GET cluster-secret', (HTTPStatus.NOT_FOUND,)), patience_s=AGREEMENT_S)
+        except cluster_http.Refusal:
+            return
+
+        def store(node: Node) -> None:
+            try:
+                self.configure(node, {'cluster_secret': answer['secret']}, {})
+            except (Failure, OSError) as e:
+                warn(f"{node.name} needs the cluster's secret in cassandra.yaml if it loses its data: {e}")
+        if answer:
+            in_parallel(nodes, store)
+            self.layout.settings['cluster_secret'] = answer['secret']
 
     def is_running(self, node: Node) -> bool:
         """False also for a machine that cannot be reached."""
@@ -354,7 +369,7 @@ class Cluster(abc.ABC):
         in_parallel(self.layout.nodes, self.make_node)
         [founder] = self.nodes(self.layout.seeds[:1])  # only the first seed founds a cluster
         self.start([founder])
-        self.share_secret(self.others(founder))
+        self.adopt_secret(self.layout.nodes)
         self.start(self.others(founder))
         if self.layout.secure:
             self.create_superuser()

@@ -183,3 +183,6 @@ def change(cluster: Cluster, settings: Settings, pause_s: int) -> None:
     layout.changing, layout.earlier_yaml = {}, {}
     cluster.save()
     in_parallel(layout.nodes, lambda node: forget_kept(cluster, node, settings))
+    if 'authenticator' in settings:
+        cluster.adopt_secret(layout.nodes)
+        cluster.save()

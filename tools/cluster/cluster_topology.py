@@ -70,9 +70,9 @@ def running_members(cluster: Cluster, nodes: list[Node], members: dict[str, Memb
 
 def join(cluster: Cluster, nodes: list[Node]) -> None:
     """Starts nodes that the layout has and the ring lacks. One that an earlier run has started is only awaited."""
+    cluster.adopt_secret(cluster.others(*nodes))
     cluster.save()
     in_parallel(nodes, lambda node: None if cluster.has_process(node) else cluster.make_node(node))
-    cluster.share_secret(nodes)
     for node in nodes:
         print(f'{node.name} is joining on {node.address}, in data center {node.place[0]} and rack {node.place[1]}', flush=True)
     cluster.start_together(nodes, functools.partial(progress, cluster, 'joining'))

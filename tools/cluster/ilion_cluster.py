@@ -334,6 +334,9 @@ def upgrade(cluster: Cluster, names: list[str], options: Options) -> None:
         cluster_rolling.upgrade_at_once(cluster)
     else:
         cluster_rolling.Upgrade(cluster).run(nodes, pause)
+    if not names:
+        cluster.adopt_secret(cluster.layout.nodes)
+        cluster.save()
 
 
 def set_settings(cluster: Cluster, assignments: list[str], options: Options) -> None:

@@ -1,7 +1,9 @@
 """ilion-cluster on running clusters of this machine: add, remove, restart, set, nodetool and renew, also interrupted."""
 import concurrent.futures
+import json
 import re
 import shlex
+import shutil
 import signal
 import socket
 import ssl
@@ -13,7 +15,7 @@ import pytest
 
 from admin_client import ask
 from conftest import ROOT, free_ports
-from deployment import Tool
+from deployment import Tool, check_created
 from waiting import eventually
 
 pytest.importorskip('yaml', reason='python3-yaml is not installed')
@@ -168,6 +170,26 @@ def test_keyspaces_are_checked_without_a_login_to_cql(tool):
     refusal = tool('remove', 'eu', status=1)
     assert 'keyspace shop (RF = 1, N = 0)' in refusal and 'No node was removed' in refusal
     assert tool('status').count('\nUN ') == 2
+
+
+@pytest.mark.parametrize('is_set_later', [False, True])
+def test_nodes_join_a_ring_with_logins_of_the_user(tool, is_set_later):
+    """In the cluster's own network, each node is another machine."""
+    settings = {'auth_bcrypt_cost': 4, 'write_request_timeout': '500ms', 'counter_write_request_timeout': '500ms'}
+    (tool.directory / 'c.yaml').write_text(json.dumps({
+        'datacenters': {'eu': {'nodes': 2, 'first_address': '10.1.2.4'}},
+        'cassandra.yaml': settings | ({} if is_set_later else {'authenticator': 'PasswordAuthenticator'})}))
+    with tool.launch('create', '-f', 'c.yaml') as process:
+        output = process.stdout.read()
+    check_created(process.returncode, output)
+    if is_set_later:
+        output += tool('set', 'authenticator=PasswordAuthenticator', '--pause', '0')
+    output += tool('add')
+    tool('stop', '1')
+    shutil.rmtree(tool.home / 'node1/data')
+    output += tool('replace', '1')
+    [secret] = {re.search('(?m)^cluster_secret: "(.*)"', text)[1] for text in tool.files('conf/cassandra.yaml')}
+    assert tool('status').count('\nUN ') == 3 and secret not in output
 
 
 def test_add_waits_for_the_rebuild_of_an_interrupted_run(tool):

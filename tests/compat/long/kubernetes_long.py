@@ -453,15 +453,16 @@ def test_a_rollback_to_the_previous_chart(previous, server_side):
 
 
 def test_a_release_of_the_previous_chart(previous):
-    """It gets the new chart with its old image, then the new image, and then another node."""
+    """The new chart refuses the old image. The release gets the new one, and then another node."""
     cluster = previous()
     hosts, password = cluster.host_ids(), cluster.password()
     for tag in PREVIOUS, VERSION:
         with cluster.scenario(f'The new chart with the image of {tag}'):
             done = cluster.helm('upgrade', 'ilion', CHART, '--reuse-values', f'--set=image.tag={tag}', f'--timeout={PATIENCE_S}s')
-            assert done.returncode == 0, done.stderr + cluster.job_log()
+            assert (done.returncode == 0) == (tag == VERSION), done.stderr + cluster.job_log()
+        assert ('older than this chart' in cluster.job_log('check')) == (tag == PREVIOUS)
         assert [pod['spec']['containers'][0]['image'] for pod in cluster.get('pods').values()] == [f'ilion:{tag}'] * 3
-        assert 'Running' not in cluster.job_log()
+    assert 'Running' not in cluster.job_log()
     assert (cluster.host_ids(), cluster.password()) == (hosts, password)
     cluster.upgrade(replicaCount=4)
     assert len(cluster.ring()) == 4
