@@ -180,7 +180,7 @@ def test_a_node_starts_with_the_variables(tmp_path):
     node = ring.nodes[1]
     (tmp_path / 'cassandra').symlink_to(node.path)
     command = node.command()
-    node.command = lambda: [ENTRYPOINT, *command[2:]]
+    node.command = lambda: [ENTRYPOINT, *command[4:]]  # without -f and -c
     node.environment |= {
         'PATH': f'{tmp_path}:{os.defpath}', 'CASSANDRA_CONF': f'{node.dir}/conf', 'CASSANDRA_CLUSTER_NAME': "O'Neil: #1",
         'CASSANDRA_LISTEN_ADDRESS': node.host, 'CASSANDRA_RPC_ADDRESS': node.host, 'CASSANDRA_DC': 'east\\1',
