@@ -10,7 +10,7 @@ import pytest
 
 import stored_data
 from conftest import CONFIG, ROOT, TOOLS
-from deployment import Tool
+from deployment import Tool, check_created
 from releases import PREVIOUS, REVISIONS, with_release
 
 yaml = pytest.importorskip('yaml', reason='python3-yaml is not installed')
@@ -28,13 +28,19 @@ def running(tool):
     return [pathlib.Path('/proc', pid.strip(), 'exe').readlink() for pid in tool.files('ilion.pid')]
 
 
-def create_with(tool, earlier):
-    """Two nodes of that release. Returns the link whose removal makes this build the tool's program."""
+def use(tool, earlier):
+    """Returns the link whose removal makes this build the tool's program again."""
     program, conf = tool.directory / 'libexec/ilion/iliond', tool.directory / 'share/ilion/conf'
     program.parent.mkdir(parents=True)
     program.symlink_to(earlier)  # bin/cassandra prefers it to the checkout's
     conf.unlink()
     conf.symlink_to(earlier.parents[2] / 'conf')
+    return program
+
+
+def create_with(tool, earlier):
+    """Two nodes of that release. Returns what use() does."""
+    program = use(tool, earlier)
     (tool.directory / 'cassandgo.yaml').write_text(
         json.dumps({'demo': [{'region': 'eu', 'nodes': 2}], 'cassandra.yaml': tool.ports}))
     tool('create')
@@ -93,6 +99,22 @@ def test_a_deleted_key_stops_no_node(tool, earlier):
     tool('set', 'max_sstable_format=', '--pause', '0')
     tool('upgrade', '--pause', '0')
     assert earlier.resolve() not in running(tool)
+
+
+@with_release(PREVIOUS)
+def test_a_ring_on_a_network_needs_an_authenticator_and_grows_after_its_upgrade(tool, earlier):
+    program = use(tool, earlier)
+    (tool.directory / 'c.yaml').write_text('datacenters: {eu: {nodes: 2, first_address: 10.1.2.4}}\n'
+                                           'cassandra.yaml: {authenticator: null, auth_bcrypt_cost: 4}')
+    with tool.launch('create', '-f', 'c.yaml') as process:
+        output = process.stdout.read()
+    check_created(process.returncode, output)
+    program.unlink()
+    assert 'AllowAllAuthenticator' in tool('upgrade', status=1) and tool.starts() == [1, 1]
+    tool('set', 'authenticator=PasswordAuthenticator', '--pause', '0')
+    tool('upgrade', '--pause', '0')
+    tool('add')
+    assert tool('status').count('\nUN ') == 3 and all('\ncluster_secret: ' in text for text in tool.files('conf/cassandra.yaml'))
 
 
 @with_release(PREVIOUS)
