@@ -61,6 +61,9 @@ def parse(assignments: list[str]) -> Settings:
             if key in keys.split():
                 raise Failure(f'{key} cannot be set on a running cluster: {reason}')
         value = load_yaml(text) if text.startswith(('[', '{', '"', "'")) else plain_value(text.strip())
+        if name == 'authenticator' and value is None:
+            raise Failure('without an authenticator, a node serves only its own machine; name PasswordAuthenticator or '
+                          'AllowAllAuthenticator')
         for option in reversed(options):
             value = {option: value}
         settings = cluster_config.overlay(settings, {key: value})
@@ -180,3 +183,6 @@ def change(cluster: Cluster, settings: Settings, pause_s: int) -> None:
     layout.changing, layout.earlier_yaml = {}, {}
     cluster.save()
     in_parallel(layout.nodes, lambda node: forget_kept(cluster, node, settings))
+    if 'authenticator' in settings:
+        cluster.adopt_secret(layout.nodes)
+        cluster.save()

@@ -70,6 +70,7 @@ def running_members(cluster: Cluster, nodes: list[Node], members: dict[str, Memb
 
 def join(cluster: Cluster, nodes: list[Node]) -> None:
     """Starts nodes that the layout has and the ring lacks. One that an earlier run has started is only awaited."""
+    cluster.adopt_secret(cluster.others(*nodes))
     cluster.save()
     in_parallel(nodes, lambda node: None if cluster.has_process(node) else cluster.make_node(node))
     for node in nodes:
