@@ -13,7 +13,7 @@ import pytest
 
 from admin_client import PASSWORDS, PERMISSIONS, ROOT_LOGIN, ask, basic, nodetool, nodetool_command
 from admin_roles import as_superuser, create_role, machines  # noqa: F401
-from admin_rows import ANYONE, PUBLIC, ROWS
+from admin_rows import ANYONE, PUBLIC, ROWS, SECRET
 from conftest import Node, free_ports, require_program
 from driver import keyspace_of
 from rings import RingNode
@@ -60,7 +60,7 @@ def locked():
 
 def test_every_endpoint_has_a_row(locked):
     listed = ask(locked, 'GET /api/v1/reference', ('root', 'a')).json['endpoints']
-    rows = [row for group in (PUBLIC, ANYONE, *ROWS.values()) for row in group]
+    rows = [row for group in (PUBLIC, ANYONE, [SECRET], *ROWS.values()) for row in group]
     assert sorted(f"{e['method']} {e['path']}" for e in listed) == sorted(rows)
 
 
@@ -76,6 +76,7 @@ def test_every_endpoint_against_every_permission(locked, needed):
 
 
 @pytest.mark.parametrize('call, allowed', [
+    ('GET cluster-secret', ''),
     ('POST samples?duration_ms=1&keyspace=shop&table=orders', 'shopkeeper etl'),
     ('POST samples?duration_ms=1&keyspace=shop&table=secrets', 'etl'),
     ('POST samples?duration_ms=1', 'etl'),

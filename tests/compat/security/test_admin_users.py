@@ -7,7 +7,7 @@ import pytest
 
 import wire
 from admin_client import PERMISSIONS, ROOT_LOGIN, ask
-from admin_rows import ANYONE, ROWS
+from admin_rows import ANYONE, ROWS, SECRET
 from callers import DAEMON, NOBODY, STRANGER, ask_as, needs_root, socket_of
 from conftest import HERE, Node, free_ports, require_program
 from own_network import run_in_own_network
@@ -30,7 +30,7 @@ def test_other_machines():
 @pytest.mark.parametrize('config, refusal', [('', 403), (PERMISSIONS, 401)])
 def test_other_users_may_only_look(make_node, config, refusal):
     node = make_node(config=config + COMMAND)
-    for row in ANYONE.union(*ROWS.values()):
+    for row in ANYONE.union([SECRET], *ROWS.values()):
         looks = row in ANYONE or (row in ROWS['SELECT'] - WITH_DATA and row.startswith('GET'))
         answer = ask_as(STRANGER, node, row + '?probe=1')  # the parameter is refused after the permission was checked
         assert answer.status == (400 if looks else refusal) and (looks or OPERATORS in answer.json['error']), row
@@ -58,7 +58,9 @@ def test_other_users_see_no_keys(make_node):
 
 @needs_root
 def test_everybody_manages_with_admin_login_never(make_node):
-    assert ask_as(STRANGER, make_node(config='admin_login: never\n'), FLUSH).status == 200
+    node = make_node(config='admin_login: never\ncluster_secret: hunter2\n')
+    assert [ask_as(STRANGER, node, request).status for request in (FLUSH, SECRET)] == [200, 403]
+    assert ask(node, SECRET).status == 200
 
 
 @needs_root

@@ -8,6 +8,7 @@ import pathlib
 
 PUBLIC = {'GET /', 'GET /web/*', 'GET /runbooks/*', 'GET /docs/*'}
 ANYONE = {'GET /health', 'GET /metrics', 'GET /safe-to-stop'}
+SECRET = 'GET /api/v1/cluster-secret'
 
 
 def api(method, names):
