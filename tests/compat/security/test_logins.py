@@ -6,8 +6,7 @@ import time
 import pytest
 
 from conftest import TOOLS, Node, require_program
-from logins import (BAD_CREDENTIALS, INVALID, LOCAL, LOGINS, OVERLOADED, PERMISSIONS, Greeted, login, refused, rows, thrift_login,
-                    whole_log)
+from logins import BAD_CREDENTIALS, INVALID, LOGINS, OVERLOADED, PERMISSIONS, Greeted, login, refused, rows, thrift_login, whole_log
 from role_client import RoleClient
 
 DEFAULT_WARNING = 'still has the default password'

@@ -40,7 +40,8 @@ def test_idle_connections_and_listeners_are_closed(make_node):
         clients = {}
         for name in *REMOVALS, 'kept':
             admin.create_login(name)
-            clients[name] = [stack.enter_context(c) for c in (RoleClient(node, name), RoleClient(node, name), over_thrift(node, name))]
+            opened = RoleClient(node, name), RoleClient(node, name), over_thrift(node, name)
+            clients[name] = [stack.enter_context(c) for c in opened]
             clients[name][1].request(REGISTER, b'\0\1\0\x0dSTATUS_CHANGE')
         admin.execute("ALTER ROLE kept WITH PASSWORD = 'b'")
         for statement in sum(REMOVALS.values(), []):
