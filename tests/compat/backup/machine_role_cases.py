@@ -140,7 +140,8 @@ def test_the_token_file_of_a_pod(node_with):
 
 @pytest.mark.parametrize('token', [POD_TOKEN, ''])
 def test_a_task_role(node_with, token):
-    with node_with('task-role', issued('a'), AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE='', AWS_CONTAINER_AUTHORIZATION_TOKEN=token) as x:
+    with node_with('task-role', issued('a'), AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE='',
+                   AWS_CONTAINER_AUTHORIZATION_TOKEN=token) as x:
         assert (x.used(), x.service.tokens) == ('a', [token or None])
 
 
