@@ -47,8 +47,8 @@ seed_provider:
 # Whether a new node streams its ranges from their replicas before it serves. Seeds do so too,
 # except in a new cluster. With false, the node is empty until you run nodetool rebuild.
 # auto_bootstrap: true
-# Whether a seed without data starts a new cluster if no other seed answers. With false, it waits
-# for a member like any other node. Set it to false once the cluster exists.
+# Whether the first seed of the list starts a new cluster if it has no data and no member answers.
+# With false, it waits for a member like any other node. Set it to false once the cluster exists.
 # may_found_cluster: true
 # Keeps clusters of the same cluster_name apart: a node refuses peers that have another tag. It accepts
 # those that have none, so a running cluster can get or lose its tag by a rolling restart.
@@ -87,8 +87,9 @@ endpoint_snitch: SimpleSnitch
 # dynamic_snitch_reset_interval: 10m
 # dynamic_snitch_badness_threshold: 0.1
 
-# The replication factor in each data center if CREATE KEYSPACE gives none.
-# default_keyspace_rf: 1
+# The replication factor in each data center if CREATE KEYSPACE gives none. By default it is the number
+# of nodes there, up to 3.
+# default_keyspace_rf: 3
 
 # ---- Addresses and ports -------------------------------------------------------------------
 

@@ -39,7 +39,7 @@ typedef struct cql_limits {
     int64_t tombstones_warn;         /* beyond the coordinator's threshold the read fails */
     bool unsafe_expiration;          /* tables may drop expired data that shadows other data */
     bool functions_disabled;         /* nobody makes any */
-    _Atomic int keyspace_factor;     /* replication factor for a keyspace that specifies none */
+    _Atomic int keyspace_factor;     /* if a keyspace names none; below 1: by the ring */
     atomic_bool changes_replication; /* ALTER KEYSPACE moves rows by a ring change */
     int64_t function_warn_ms, function_fail_ms; /* for one call; 0: no limit */
     const guardrails *_Atomic guards;           /* NULL: none */
@@ -55,7 +55,8 @@ extern const cql_limits cql_limits_default; /* Cassandra's; a new cql has them *
 void cql_set_limits(cql *q, const cql_limits *l);
 /* At any time. Guardrails are never NULL again, because a statement may be using them. */
 void cql_set_guardrails(cql *q, const guardrails *g);
-int cql_keyspace_factor(const cql *q);
+/* The replication factor of a keyspace that specifies none, and has this many nodes to use. */
+int cql_keyspace_factor(const cql *q, unsigned nodes);
 void cql_set_keyspace_factor(cql *q, int factor);
 bool cql_changes_replication(const cql *q);
 void cql_set_changes_replication(cql *q, bool on);

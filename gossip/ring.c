@@ -268,6 +268,14 @@ const endpoint *ring_find_earlier(const ring *r, release_number release)
     return NULL;
 }
 
+unsigned ring_count_nodes(const ring *r, const char *dc)
+{
+    unsigned n = 0;
+    for (unsigned i = 0; i < r->n_dcs; i++)
+        n += !dc || !strcmp(r->dcs[i].name, dc) ? r->dcs[i].nodes : 0;
+    return n;
+}
+
 bool ring_has_dc(const ring *r, const char *dc)
 {
     for (unsigned i = 0; i < r->n_endpoints; i++)

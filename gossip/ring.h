@@ -150,6 +150,8 @@ typedef char ring_change_text[140];
 const char *ring_describe_change(const ring *r, const transition *t, unsigned i,
                                  ring_change_text ret);
 bool ring_has_dc(const ring *r, const char *dc); /* of any node, also a joining one */
+/* The nodes that are placed in a data center, or in all (NULL). */
+unsigned ring_count_nodes(const ring *r, const char *dc);
 const bytes *ring_common_token(const endpoint *a, const endpoint *b); /* NULL: there is none */
 
 /* Whether member i runs this release or a later one. Every check of a member's release uses this

@@ -448,6 +448,8 @@ int co_fn node_join(node *n, err_info *err)
         denylist_start(n->coordinator);
     if (r == 0 && node_requires_login(n))
         cql_start_logins(n->cql, n->home);
+    if (r == 0)
+        membership_await_roles(cluster_membership(n));
     if (r == 0 && n->config->start_native_transport)
         r = node_listen_native(n, err);
     if (r == 0 && n->config->start_rpc)

@@ -194,14 +194,6 @@ static bool has_several_dcs(const ring *r)
     return false;
 }
 
-static unsigned count_nodes(const ring *r, const char *dc)
-{
-    for (unsigned i = 0; i < r->n_dcs; i++)
-        if (!strcmp(r->dcs[i].name, dc))
-            return r->dcs[i].nodes;
-    return 0;
-}
-
 /* Whether a renaming has left a data center with so few nodes that a write at LOCAL_QUORUM, and
  * perhaps at QUORUM, may exist only on former replicas. */
 static bool is_left_in_minority(const step *x)
@@ -209,8 +201,8 @@ static bool is_left_in_minority(const step *x)
     const ring *before = x->u->c->holdings->ring;
     const replication *rep = x->now.in_force;
     for (unsigned i = 0; before && x->u->may_be_renamed && i < rep->n_dcs; i++) {
-        const unsigned n = count_nodes(x->u->ring, rep->dcs[i].dc);
-        if (n < count_nodes(before, rep->dcs[i].dc) &&
+        const unsigned n = ring_count_nodes(x->u->ring, rep->dcs[i].dc);
+        if (n < ring_count_nodes(before, rep->dcs[i].dc) &&
             !meets_every_quorum(n, (unsigned)rep->dcs[i].factor))
             return true;
     }

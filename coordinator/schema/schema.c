@@ -12,6 +12,7 @@
 #include "coordinator/schema/drops.h"
 #include "coordinator/schema/schema_heal.h"
 #include "coordinator/schema/schema_internal.h"
+#include "model/schema/options/auth_replication.h"
 #include "model/schema/options/repair_options.h"
 #include "model/schema/schema_merge.h"
 #include "storage/compaction/control.h"
@@ -400,6 +401,16 @@ int co_fn schema_catch_up(coordinator *c, request *rq)
     return schema_commit(c, rq, &(mutations){0}, &(table_history){0});
 }
 
+/* No statement has stored a replication that follows the ring, so each node writes the same row. */
+static void put_placed(const schema_edit *e, const keyspace *ks, const replication *rep)
+{
+    schema_put_placed(e, ks->name, rep, PLACED_BY_CHANGE);
+    if (!auth_replication_is_automatic(ks->name, e->timestamp))
+        return;
+    const keyspace_draft d = {ks->name, true, auth_replication_options(rep, e->arena)};
+    schema_put_keyspace(e->schema, &d, e->timestamp, e->arena, e->out);
+}
+
 int co_fn coordinator_set_placed(coordinator *c, const altered_keyspace *list, unsigned n,
                                  err_info *err)
 {
@@ -412,8 +423,7 @@ int co_fn coordinator_set_placed(coordinator *c, const altered_keyspace *list, u
         const keyspace *ks = schema_keyspace(s, list[i].name);
         if (ks && !ks->virtual_ && !keyspace_is_local(ks->name) &&
             ks->placed_us < list[i].wanted_us)
-            schema_put_placed(&(schema_edit){s, &a, &rows, list[i].wanted_us}, ks->name,
-                              &list[i].replication, PLACED_BY_CHANGE);
+            put_placed(&(schema_edit){s, &a, &rows, list[i].wanted_us}, ks, &list[i].replication);
     }
     int r = schema_commit(c, REQUEST(c->home, &a, err), &rows, &(table_history){0});
     co_unlock(c->home, &c->schemas->changing);

@@ -4,7 +4,7 @@
 #include "cql/auth/auth.h"
 #include "cql/modify/modify.h"
 #include "cql/prepare.h"
-#include "model/schema/options/replication.h"
+#include "model/schema/options/auth_replication.h"
 
 enum { NAME_BYTES_MAX = 65535 }; /* of a partition key */
 
@@ -33,6 +33,29 @@ static consistency usable_level(cql *q, env *e, consistency cl)
     ring_unref(r);
     schema_unref(s);
     return local ? cl : cl == CL_LOCAL_ONE ? CL_ONE : CL_QUORUM;
+}
+
+/* Whether the ring has given this data center two replicas that both have every role. */
+static bool has_two_full_replicas(cql *q, env *e)
+{
+    schema *s = coordinator_schema(q->c, e);
+    ring *r = coordinator_ring(q->c, e);
+    const keyspace *ks = schema_keyspace(s, AUTH_KEYSPACE);
+    const consistency write = q->auth->params.write;
+    bool has = keyspace_follows_ring(ks) && (write == CL_EACH_QUORUM || write == CL_ALL) &&
+               replication_in_dc(ring_replication(r, ks), r->endpoints[r->local].dc) == 2;
+    for (unsigned i = 0; has && i < r->n_endpoints; i++)
+        has = !r->endpoints[i].unstreamed;
+    ring_unref(r);
+    schema_unref(s);
+    return has;
+}
+
+/* A quorum of two replicas is both. Either has every write, so logins outlast the other. */
+static consistency level_of_read(cql *q, env *e)
+{
+    const consistency cl = usable_level(q, e, q->auth->params.read);
+    return cl == CL_LOCAL_QUORUM && has_two_full_replicas(q, e) ? CL_LOCAL_ONE : cl;
 }
 
 /* The level of the read before a write needs no more replicas than the write. A local quorum has
@@ -81,7 +104,7 @@ int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values va
     const auth_params *p = &q->auth->params;
     const bool reads = *text == 'S';
     query o = {.text = bytes_str(text),
-               .cl = usable_level(q, rq->env, reads ? p->read : p->write),
+               .cl = reads ? level_of_read(q, rq->env) : usable_level(q, rq->env, p->write),
                .serial_cl = CL_SERIAL,
                .n_values = values.n,
                .values = values.at,
@@ -284,8 +307,7 @@ int co_fn roles_read_stored(cql *q, const request *rq, bytes key, bool everywher
                                   .now_s = env_now_us(rq->env) / 1000000};
     const read_request read = {.keyspace = everywhere ? everywhere_keyspace(q, rq, t->in) : t->in,
                                .command = &command,
-                               .cl = everywhere ? CL_ALL
-                                                : usable_level(q, rq->env, q->auth->params.read)};
+                               .cl = everywhere ? CL_ALL : level_of_read(q, rq->env)};
     int r = coordinate_read(q->c, &own, &read, ret);
     schema_unref(s);
     return r;

@@ -128,7 +128,7 @@ bool type_uses(const type *t, const char *udt);
 int keyspace_properties(ddl_step *s, const ast_properties *props, keyspace_draft *k,
                         bool *ret_has_replication);
 /* Checks name and replication, and completes it: copies that it leaves open are those of `old`,
- * what the keyspace had, else default_keyspace_rf. */
+ * what the keyspace had, else cql_keyspace_factor. */
 int keyspace_settle(const ddl_step *s, keyspace_draft *k, options old);
 /* Stores a keyspace with a new replication. Its old one stays in force until a ring change has
  * moved the rows (server/membership/replication_changes.c). */

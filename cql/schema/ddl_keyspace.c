@@ -1,6 +1,7 @@
 /* CREATE, ALTER and DROP KEYSPACE. */
 #include "coordinator/stream/readiness.h"
 #include "cql/schema/ddl_foreign.h"
+#include "model/schema/options/auth_replication.h"
 
 int ddl_keyspace_exists(ddl_step *s, const char *name)
 {
@@ -85,13 +86,15 @@ static void add_missing(options *to, const char *name, const char *value)
         ((option *)to->p)[to->n++] = (option){name, value};
 }
 
-/* Copies that a statement leaves open: as many as the keyspace had, else the default. */
-static const char *open_factor(const ddl_step *s, options given, options old)
+/* Copies that a statement leaves open in a data center (NULL: in all together): as many as the
+ * keyspace had, else the default. */
+static const char *open_factor(const ddl_step *s, options given, options old, const char *dc)
 {
     const char *n = options_get(given, FACTOR);
     if (!n)
         n = options_get(old, FACTOR);
-    return n ? n : arena_printf(s->rq->arena, "%d", s->d->q->limits.keyspace_factor);
+    const unsigned nodes = ring_count_nodes(s->d->ring, dc);
+    return n ? n : arena_printf(s->rq->arena, "%d", cql_keyspace_factor(s->d->q, nodes));
 }
 
 /* {'class': 'NetworkTopologyStrategy', 'replication_factor': n} means n in every data centre that
@@ -107,9 +110,10 @@ static void add_data_centres(const ddl_step *s, options given, options old, opti
     for (unsigned i = 0; i < old.n; i++)
         if (strcmp(old.p[i].name, FACTOR) != 0 && !is_zero(old.p[i].value))
             add_missing(to, old.p[i].name, old.p[i].value);
-    const char *n = open_factor(s, given, old);
-    for (unsigned i = 0; i < s->d->ring->n_endpoints; i++)
-        add_missing(to, arena_strdup(s->rq->arena, s->d->ring->endpoints[i].dc), n);
+    for (unsigned i = 0; i < s->d->ring->n_endpoints; i++) {
+        const char *dc = arena_strdup(s->rq->arena, s->d->ring->endpoints[i].dc);
+        add_missing(to, dc, open_factor(s, given, old, dc));
+    }
 }
 
 static void drop_empty(options *o)
@@ -134,7 +138,7 @@ static options complete_replication(const ddl_step *s, strategy class, options g
     }
     for (unsigned i = 0; i < given.n; i++)
         add_missing(&to, given.p[i].name, given.p[i].value);
-    add_missing(&to, FACTOR, open_factor(s, given, old));
+    add_missing(&to, FACTOR, open_factor(s, given, old, NULL));
     return to;
 }
 
@@ -246,11 +250,21 @@ int keyspace_put_altered(ddl_step *s, const keyspace *old, const keyspace_draft 
                        "is limited to %d bytes",
                        TRANSITION_ALTERED_BYTES);
     e.timestamp = old->placed_us;
-    if (!replication_equal(old->placed, &wanted.replication)) {
+    const bool moves = !replication_equal(old->placed, &wanted.replication);
+    if (moves || keyspace_follows_ring(old)) /* the ring may be moving it right now */
         schema_put_placed(&e, k->name, old->placed, old->placed_by);
+    if (moves)
         warn_of_waiting(s, old, &wanted.replication);
-    }
     return 0;
+}
+
+/* A replication that follows the ring is not written again, which would make it the operator's. */
+static void put_durable_writes(ddl_step *s, const keyspace *old, const keyspace_draft *k)
+{
+    keyspace_draft changed = *k;
+    if (keyspace_follows_ring(old))
+        changed.replication = (options){0};
+    schema_put_keyspace(s->now->schema, &changed, s->now->timestamp_us, s->rq->arena, s->out);
 }
 
 /* ---- statements ---- */
@@ -288,7 +302,7 @@ int ddl_alter_keyspace(ddl_step *s)
     if ((r = keyspace_properties(s, &ast->properties, &k, &has)) < 0)
         return r;
     if (!has)
-        schema_put_keyspace(s->now->schema, &k, s->now->timestamp_us, s->rq->arena, s->out);
+        put_durable_writes(s, old, &k);
     else if ((r = settle_known(s, &k, old->replication)) < 0 ||
              (r = keyspace_put_altered(s, old, &k)) < 0)
         return r;

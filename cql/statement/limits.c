@@ -10,7 +10,6 @@ const cql_limits cql_limits_default = {.batch_warn_bytes = 5 << 10,
                                        .batch_fail_bytes = 50 << 10,
                                        .unlogged_partitions_warn = 10,
                                        .tombstones_warn = 1000,
-                                       .keyspace_factor = 1,
                                        .changes_replication = true,
                                        .annotation_max = {128, 48}};
 
@@ -24,9 +23,14 @@ void cql_set_guardrails(cql *q, const guardrails *g)
     q->limits.guards = g;
 }
 
-int cql_keyspace_factor(const cql *q)
+int cql_keyspace_factor(const cql *q, unsigned nodes)
 {
-    return q->limits.keyspace_factor;
+    enum { USUAL_FACTOR = 3 };
+    const int configured = q->limits.keyspace_factor;
+    return configured > 0         ? configured
+           : nodes > USUAL_FACTOR ? USUAL_FACTOR
+           : nodes                ? (int)nodes
+                                  : 1;
 }
 
 void cql_set_keyspace_factor(cql *q, int factor)

@@ -172,7 +172,8 @@ static void put_keyspace(const change *c, const keyspace_draft *ks)
     row_builder b = schema_edit_begin(c, "keyspaces", ks->name);
     row_builder_row(&b, NULL);
     row_builder_set_int(&b, "durable_writes", ks->durable_writes);
-    set_options(&b, "replication", ks->replication);
+    if (ks->replication.n) /* otherwise the stored one stays */
+        set_options(&b, "replication", ks->replication);
 }
 
 void schema_put_keyspace(const schema *s, const keyspace_draft *ks, int64_t ts, arena *a,

@@ -269,7 +269,11 @@ int co_fn leaving_remove(node *n, const char *host_id, err_info *err)
     int r = check_visible(n, err);
     if (r == 0)
         r = check_removed(n, t.old_host, err);
-    return r < 0 ? r : membership_change(n->cluster->membership, &t, err);
+    if (r == 0)
+        r = membership_change(n->cluster->membership, &t, err);
+    if (r == 0)
+        membership_await_roles(n->cluster->membership);
+    return r;
 }
 
 int co_fn leaving_force_removal(node *n, err_info *err)

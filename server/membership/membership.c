@@ -148,7 +148,9 @@ static int refuse(const membership *m, err_info *err)
 static bool co_fn wait_for_old_writes(membership *m, transition *t, bool gathers)
 {
     env *home = m->node->home;
-    const int64_t us = membership_write_timeout_us(m);
+    const int64_t us = replication_moves_only_roles(t) /* they have no counters */
+                           ? 1000 * m->node->config->write_request_timeout_ms
+                           : membership_write_timeout_us(m);
     int64_t until = env_mono_us(home) + (gathers && us < GATHER_MIN_US ? GATHER_MIN_US : us);
     snprintf(m->progress, sizeof m->progress, "waiting for writes in progress");
     int64_t more_us;

@@ -6,7 +6,8 @@
  * the leader dies, another node ends the change: it cancels one that was still streaming, and
  * completes one that had switched reads.
  *
- * No command requests a change of replication. It follows from the schema (replication_changes.c).
+ * No command requests a change of replication. It follows from the schema (replication_changes.c),
+ * or for system_auth from the ring (auth_follower.c).
  *
  * Owner: the node's cluster, from cluster_open to cluster_close.
  * Thread: worker 0. Suspend: functions marked co_fn.
@@ -63,6 +64,12 @@ int membership_check_replication(const membership *m, const keyspace *ks, err_in
 /* Waits until the replication that a keyspace (NULL: every one) has in the schema is in force.
  * ERR_UNAVAILABLE: that needs nodes that are down, or its change has failed. ERR_CANCELLED. */
 int co_fn membership_await_replication(membership *m, const char *keyspace, err_info *err);
+/* Whether system_auth is about to follow the ring. False after a failed attempt, for which no
+ * command should wait. */
+bool membership_roles_are_due(const membership *m);
+/* Waits until system_auth has followed the ring, so that a node that serves clients has its share
+ * of the roles. It gives up if that fails, needs a node that is down, or takes long. */
+void co_fn membership_await_roles(membership *m);
 /* Completes a running removal without waiting for streaming. This node must be its leader, or the
  * leader must be dead. */
 int co_fn membership_force(membership *m, err_info *err);

@@ -45,6 +45,7 @@ struct membership {
         co_event changed;
         bool has_changed;
         bool is_leading;    /* this node leads a change of replication */
+        bool is_awaited;    /* a start or a removal waits here, so this node does not stand by */
         int64_t lead_at_us; /* when this node acts on what it has found; 0: it has found nothing */
         uint64_t ended_epoch;              /* of the last change of replication */
         int64_t backoff_us, not_before_us; /* retry delay after a cancelled change */
@@ -99,7 +100,18 @@ bool companions_are_expected(const membership *m, const transition *t);
 /* For the leader. ERR_EXISTS: the change, which has not switched yet, has lost a companion. */
 int companions_check(membership *m, err_info *err);
 
+/* ---- auth_follower.c: the replication of system_auth follows the ring ---- */
+typedef enum follow_state {
+    FOLLOW_NOT_DUE,
+    FOLLOW_AWAITS_HISTORY, /* which can begin without a new ring or schema */
+    FOLLOW_DUE
+} follow_state;
+/* If it is due, *ret is the new replication, which borrows from the node's ring and from s. */
+follow_state auth_follower_check(const membership *m, const schema *s, altered_keyspace *ret);
+
 /* ---- replication_changes.c ---- */
+/* Whether the change is about system_auth alone. */
+bool replication_moves_only_roles(const transition *t);
 /* Replaces the keyspaces of the change if more are ready. Returns whether it replaced them. */
 bool replication_add_keyspaces(const membership *m, transition *t);
 /* Whether the schema still asks for the replication of one of its keyspaces, and has revoked none.

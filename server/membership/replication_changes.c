@@ -1,11 +1,13 @@
 /* ALTER KEYSPACE only records the wanted replication in the schema. Every member watches for such
  * keyspaces, and one of them leads a ring change that brings it into force (transition.h). Any
- * member resumes that change if its leader fails, and starts it again if it was cancelled. */
+ * member resumes that change if its leader fails, and starts it again if it was cancelled. The same
+ * change brings system_auth its next replication while that follows the ring (auth_follower.c). */
 #include <stdio.h>
 
 #include "base/hash.h"
 #include "coordinator/cluster/leases.h"
 #include "coordinator/stream/readiness.h"
+#include "model/schema/options/auth_replication.h"
 #include "runtime/rare_path.h"
 #include "server/membership/membership_internal.h"
 
@@ -13,6 +15,7 @@ enum {
     STANDBY_US = 5000000, /* before another node leads in place of the first one */
     FIRST_BACKOFF_US = 5000000,
     LAST_BACKOFF_US = 600000000,
+    ROLES_WAIT_US = 10000000, /* beyond the write timeout */
 };
 #define WAITING_LEASE_ID (UINT64_C(0xFFFFFFFF) << 32)
 
@@ -44,6 +47,19 @@ static int check_can_begin(const membership *m, const keyspace *ks, err_info *er
     return check_replicas(m, ks, ks->wanted, err);
 }
 
+static follow_state check_roles(const membership *m, transition *add_to)
+{
+    schema *s = coordinator_schema(m->node->coordinator, m->node->home);
+    altered_keyspace k;
+    follow_state state = auth_follower_check(m, s, &k);
+    if (state == FOLLOW_DUE &&
+        (check_replicas(m, schema_keyspace(s, k.name), &k.replication, NULL) < 0 ||
+         !transition_add_altered(add_to, &k)))
+        state = FOLLOW_NOT_DUE;
+    schema_unref(s);
+    return state;
+}
+
 /* Makes *ret a change of the keyspaces that can begin. Returns how many wait. *why has the reason
  * if one cannot begin. */
 static unsigned find_waiting(const membership *m, transition *ret, err_info *why)
@@ -60,10 +76,18 @@ static unsigned find_waiting(const membership *m, transition *ret, err_info *why
             transition_add_altered(ret, &(altered_keyspace){ks->name, ks->wanted_us, *ks->wanted});
     }
     schema_unref(s);
-    return n;
+    return n + (check_roles(m, ret) == FOLLOW_DUE);
 }
 
 /* ---- a running change ---- */
+
+bool replication_moves_only_roles(const transition *t)
+{
+    altered_keyspace k;
+    size_t at = 0;
+    return transition_next_altered(t, &at, &k) && strcmp(k.name, AUTH_KEYSPACE) == 0 &&
+           !transition_next_altered(t, &at, &k);
+}
 
 bool replication_add_keyspaces(const membership *m, transition *t)
 {
@@ -255,7 +279,8 @@ static void co_fn lead_if_due(membership *m, const transition *change, bool resu
 {
     node *n = m->node;
     const int64_t now_us = env_mono_us(n->home);
-    const bool is_first = first_leader(n->ring) == &n->ring->endpoints[n->ring->local];
+    const bool is_first =
+        m->replication.is_awaited || first_leader(n->ring) == &n->ring->endpoints[n->ring->local];
     if (!m->replication.lead_at_us)
         m->replication.lead_at_us =
             now_us + (resumes ? REQUEST_TIMEOUT_US : 0) +
@@ -282,6 +307,8 @@ static bool co_fn look(membership *m)
     const bool is_running = is_replication_change(known);
     if (why.code) /* the failures had this cause, and it may end at any moment */
         m->replication.backoff_us = 0;
+    if (!waiting) /* another node may have led the change */
+        m->replication.failure = (err_info){0};
     arena a;
     arena_init(&a, 512);
     if (waiting)
@@ -297,7 +324,7 @@ static bool co_fn look(membership *m)
         lead_if_due(m, &change, resumes);
     else
         m->replication.lead_at_us = 0;
-    return waiting || is_running;
+    return waiting || is_running || check_roles(m, &change) == FOLLOW_AWAITS_HISTORY;
 }
 
 static void co_fn run(void *arg)
@@ -341,6 +368,12 @@ int membership_check_replication(const membership *m, const keyspace *ks, err_in
     return check_can_begin(m, ks, err);
 }
 
+bool membership_roles_are_due(const membership *m)
+{
+    return !is_backing_off(m) && !m->replication.failure.code &&
+           check_roles(m, &(transition){0}) == FOLLOW_DUE;
+}
+
 /* Returns 1 if the keyspace (NULL: any) waits for a change that can proceed. A change is in the
  * schema before its last step, which still alters the ring and so would stop a cleanup. So would
  * a last step that gossip has shown, but that this node has yet to store. */
@@ -358,6 +391,7 @@ static int find_awaited(const membership *m, const char *name, err_info *err)
             result = err_set(err, ERR_UNAVAILABLE, "The new replication is not in force yet: %s",
                              why.text);
         else if (keyspace_awaits_replication(ks) ||
+                 (keyspace_follows_ring(ks) && membership_roles_are_due(m)) ||
                  ring_replication(ring_before(r), ks) != ring_replication(ring_after(r), ks))
             result = 1;
     }
@@ -383,6 +417,33 @@ int co_fn membership_await_replication(membership *m, const char *keyspace, err_
             return err_set(err, ERR_CANCELLED, "This node is stopping");
     }
     return r;
+}
+
+/* Whether a change of system_auth alone runs, and needs no node that is down. */
+static bool are_roles_moving(const membership *m)
+{
+    const ring *r = m->node->ring;
+    bool moves = transition_is_active(&m->acceptor.known) &&
+                 replication_moves_only_roles(&m->acceptor.known);
+    for (unsigned i = 0; i < r->n_endpoints; i++)
+        moves &= r->endpoints[i].alive || !r->endpoints[i].placed;
+    return moves;
+}
+
+void co_fn membership_await_roles(membership *m)
+{
+    node *n = m->node;
+    const int64_t until_us = env_mono_us(n->home) + membership_write_timeout_us(m) + ROLES_WAIT_US;
+    if (!membership_roles_are_due(m) && !are_roles_moving(m))
+        return;
+    log_info(n->home->log, "Waiting for the roles to reach their new replicas");
+    m->replication.is_awaited = true;
+    m->replication.lead_at_us = 0;
+    wake(m);
+    while ((membership_roles_are_due(m) || are_roles_moving(m)) && !node_is_stopping(n) &&
+           background_await(&n->cluster_tasks, until_us))
+        ;
+    m->replication.is_awaited = false;
 }
 
 /* A change of replication that needs the dead node cannot end before its removal. */

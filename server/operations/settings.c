@@ -104,6 +104,15 @@ static denied_kind denied_kind_of(setting s)
                                           : DENIED_RANGE_READ;
 }
 
+/* The factor that a new keyspace gets in this node's data center. */
+static int default_factor(node *n)
+{
+    ring *r = coordinator_ring(n->coordinator, n->home);
+    const unsigned nodes = ring_count_nodes(r, r->endpoints[r->local].dc);
+    ring_unref(r);
+    return cql_keyspace_factor(n->cql, nodes);
+}
+
 /* NULL: it is no setting of the auth caches. */
 static int64_t *auth_field_of(node *n, setting s)
 {
@@ -152,7 +161,7 @@ double setting_get(node *n, setting s)
     case SETTING_AUTO_REPAIR_SHARE:
         return 1.0 / (repair_automatic_options(n->coordinator).pause_factor + 1);
     case SETTING_DEFAULT_RF:
-        return cql_keyspace_factor(n->cql);
+        return default_factor(n);
     case SETTING_REPLICATION_CHANGE:
         return cql_changes_replication(n->cql);
     case SETTING_KEY_CACHE_SIZE:
@@ -349,6 +358,8 @@ void setting_reset(node *n, setting s)
     setting_apply(n, s, setting_initial(n, s));
     if (s == SETTING_COMPACTION_RATE)
         storage_set_compaction_limit_elastic(n->storage, n->config->compaction_limit_is_default);
+    if (s == SETTING_DEFAULT_RF) /* without one in the file, it depends on the ring again */
+        cql_set_keyspace_factor(n->cql, (int)n->config->default_keyspace_rf);
 }
 
 void setting_set(node *n, setting s, double value)
@@ -366,7 +377,7 @@ bool settings_next(node *n, size_t *i, arena *a, config_setting *ret)
     if (!config_next(guardrails_config(n), i, a, ret))
         return false;
     setting s = setting_find(ret->name);
-    if (s < SETTINGS_N && setting_get(n, s) != setting_initial(n, s))
+    if (s == SETTING_DEFAULT_RF || (s < SETTINGS_N && setting_get(n, s) != setting_initial(n, s)))
         ret->value = config_number_text(ret->name, setting_get(n, s), a);
     else if (strcmp(ret->name, "audit_logging_options.enabled") == 0)
         ret->value = audit_is_enabled(n->audit) ? "true" : "false";

@@ -8,6 +8,7 @@
 #include "server/admin/admin.h"
 #include "server/membership/cluster.h"
 #include "server/membership/join.h"
+#include "server/membership/membership.h"
 #include "server/open.h"
 
 enum { WORKERS = 2, SEGMENT_BYTES = 64 << 10 };
@@ -266,7 +267,7 @@ bool sim_member_awaits_replication(const sim_member *m)
     for (unsigned i = 0; i < s->n_keyspaces; i++)
         waits |= keyspace_awaits_replication(s->keyspaces[i]);
     schema_unref(s);
-    return waits;
+    return waits || membership_roles_are_due(cluster_membership(m->process));
 }
 
 bool co_fn sim_cluster_await_replication(sim_cluster *c, int64_t timeout_us)

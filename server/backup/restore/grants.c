@@ -14,6 +14,7 @@
 #include "cql/auth/access.h"
 #include "cql/auth/login.h"
 #include "cql/schema/schema_text.h"
+#include "model/schema/options/auth_replication.h"
 #include "server/backup/restore/definitions.h"
 
 #define UNFINISHED "unfinished restore"
@@ -569,15 +570,16 @@ static unsigned create_roles(planner *p)
     return restored;
 }
 
-/* Without a ring change, the new replicas would lack the roles, and logins would fail. */
+/* Restores a replication of system_auth that an operator has set, unless one has set it here too.
+ * Without a ring change, the new replicas would lack the roles, and logins would fail. */
 static void plan_replication(planner *p)
 {
     job *j = p->plan->job;
     keyspace wanted = *schema_keyspace(p->plan->source, "system_auth");
     const replication *usual = schema_keyspace(j->task.node->fixed, wanted.name)->wanted;
-    const replication *here = schema_keyspace(p->after, wanted.name)->wanted;
-    if (!wanted.placed || wanted.placed->strategy == STRATEGY_LOCAL || !here ||
-        !replication_equal(here, usual))
+    if (!wanted.placed || wanted.placed->strategy == STRATEGY_LOCAL ||
+        keyspace_follows_ring(&wanted) ||
+        !keyspace_follows_ring(schema_keyspace(p->after, wanted.name)))
         return;
     replication adapted;
     wanted.replication = restore_adapt_replication(j, &wanted, p->arena);

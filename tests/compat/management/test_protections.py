@@ -59,9 +59,13 @@ def test_a_node_that_was_set_up_without_the_protections(make_ring, tmp_path):
     eventually(lambda: differences(first, 'notices').keys() == {'backups'})
     assert differences(first).keys() == {'logins', 'permissions'}
 
-    assert 'roles_unreplicated' in reasons(first) and 'roles_unreplicated' not in reasons(fresh)
+    assert 'roles_unreplicated' not in reasons(first)
     with ring.cluster(first, auth_provider=PlainTextAuthProvider('cassandra', 'cassandra')) as c:
-        c.connect().execute("ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
+        session = c.connect()
+        session.execute("ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+        eventually(lambda: 'roles_unreplicated' in reasons(first))
+        assert 'roles_unreplicated' not in reasons(fresh)
+        session.execute("ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}")
     eventually(lambda: 'roles_unreplicated' not in reasons(first))
 
 

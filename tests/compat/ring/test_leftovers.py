@@ -86,6 +86,8 @@ def test_dropped_roles_stay_dropped_when_their_only_replica_is_removed():
     with stopped_ring(2, QUICK + 'authenticator: PasswordAuthenticator\nauth_bcrypt_cost: 4\n') as ring:
         first, second = ring.nodes
         first.start()
+        run_as(ring, 'cassandra',
+               "ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
         run_as(ring, 'cassandra', *(f"CREATE ROLE {role} WITH LOGIN = true AND PASSWORD = '{role}'" for role in roles))
         second.start()
         wait_log(first, 'Automatic cleanup completed')

@@ -48,19 +48,17 @@ def test_turning_passwords_on_under_load(three_nodes):  # noqa: F811
         session, numbers = application.connect(wait_for_all_pools=True), itertools.count()
         insert = session.prepare('INSERT INTO shop.orders (k) VALUES (?)')
         with repeating(lambda: session.execute(insert, [next(numbers)]), 0.005):
-            assert cqlsh(statement('ALTER KEYSPACE system_auth').replace('DC1', 'datacenter1')).returncode == 0  # 2
-            eventually(lambda: 'system_auth' not in nodetool(first, 'operations').stdout)
-            configure(first, keys)  # 3
+            configure(first, keys)  # 2
             first.restart()
             eventually(lambda: first.log_lines("Failed login as 'shop'"))
             superuser = '-u', 'cassandra', '-p', 'cassandra'
-            eventually(lambda: cqlsh('LIST ROLES', *superuser).returncode == 0)  # 4
+            eventually(lambda: cqlsh('LIST ROLES', *superuser).returncode == 0)  # 3
             assert cqlsh(statement('CREATE ROLE shop WITH PASSWORD'), *superuser).returncode == 0
-            restart(first)  # 5
-            for node in others:  # 6
+            restart(first)  # 4
+            for node in others:  # 5
                 configure(node, keys)
                 restart(node)
-            assert cqlsh("CREATE ROLE admin WITH PASSWORD = 'a' AND LOGIN = true AND SUPERUSER = true",  # 7
+            assert cqlsh("CREATE ROLE admin WITH PASSWORD = 'a' AND LOGIN = true AND SUPERUSER = true",  # 6
                          *superuser).returncode == 0
             assert cqlsh('DROP ROLE cassandra', '-u', 'admin', '-p', 'a').returncode == 0
         assert session.execute('SELECT count(*) FROM shop.orders').one()[0] == next(numbers) > 0

@@ -39,6 +39,7 @@ def nodes():
             node.properties.append('-Dcassandra.ring_delay_ms=1000')
             node.start()
         with RoleClient(ring.nodes[0], *ROOT_LOGIN) as root:
+            root.execute("ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
             root.execute("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
             root.execute('CREATE TABLE ks.t (k int, c int, v int, PRIMARY KEY (k, c))')
             for k in range(ROWS // 100):

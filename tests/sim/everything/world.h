@@ -196,6 +196,7 @@ struct world {
     bool syncs_writes;        /* a power failure or a disk error loses no acknowledged write */
     bool auto_repairs;        /* so a repair can run at any time */
     bool moves_replicas;      /* auto_replication_change */
+    bool roles_follow;        /* no operator sets the replication of system_auth */
     unsigned role_replicas;   /* the factor of system_auth; 0: clients do not log in */
     bool clients_run, clients_pause;
     bool inspects_copy; /* of a restore; no node may leave or lose its data meanwhile */

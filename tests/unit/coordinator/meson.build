@@ -17,6 +17,7 @@ unit_programs += {'coordinator': {
     'full-leaders': ['ring_changes/test_full_leaders.c'],
     'exports': ['test_exports.c'],
     'gather': ['test_gather.c'],
+    'following-roles': ['ring_changes/test_following_roles.c'],
     'healing': ['ring_changes/test_healing.c'],
     'held-writes': ['test_held_writes.c'],
     'hints': ['test_hints.c'],

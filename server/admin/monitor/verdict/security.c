@@ -1,4 +1,5 @@
 /* security.c: the reasons of the verdict that concern what protects the cluster. */
+#include "model/schema/options/auth_replication.h"
 #include "server/admin/monitor/monitor.h"
 #include "server/admin/monitor/verdict/findings.h"
 #include "server/core/protections.h"
@@ -134,7 +135,8 @@ static void find_differences(const findings *f)
 
 /* ---- logins ---- */
 
-/* Warns if system_auth has one replica in a ring that could hold the usual number. */
+/* Warns if an operator has left system_auth one replica in a ring that could hold the usual number.
+ */
 static void find_unreplicated_roles(const findings *f)
 {
     enum { USUAL_FACTOR = 3 };
@@ -144,7 +146,7 @@ static void find_unreplicated_roles(const findings *f)
     for (unsigned i = 0; i < f->ring->n_endpoints; i++)
         members += f->ring->endpoints[i].placed;
     if (!node_requires_login(f->q->node) || !rep || replication_total(rep) != 1 ||
-        members < USUAL_FACTOR || keyspace_awaits_replication(ks))
+        members < USUAL_FACTOR || keyspace_awaits_replication(ks) || keyspace_follows_ring(ks))
         return;
     json_t *reason = findings_put(
         f,

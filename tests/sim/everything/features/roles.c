@@ -2,7 +2,7 @@
  * the clients' service level.
  *
  * Each role is created once, and dropped at most once. It must exist in between, and never again.
- * In about half of the runs, system_auth keeps its default of one replica. */
+ * system_auth follows the ring, or an operator gives it one replica, or up to three. */
 #include <stdlib.h>
 
 #include "base/must.h"
@@ -156,7 +156,8 @@ static void co_fn lose_only_replica(step *s)
 static void configure(world *w, random_state *dice, buf *yaml)
 {
     const unsigned members = world_count_members(w, DCS);
-    w->role_replicas = dice_one_in(dice, 2) || !w->moves_replicas ? 1 : members < 3 ? members : 3;
+    w->roles_follow = dice_one_in(dice, 2) || !w->moves_replicas;
+    w->role_replicas = !w->roles_follow && dice_one_in(dice, 2) ? 1 : members < 3 ? members : 3;
     buf_str(yaml, "authenticator: PasswordAuthenticator\nauth_bcrypt_cost: 4\nadmin_login: never\n"
                   "initial_superuser_password: " SUPERUSER_PASSWORD "\n");
 }
@@ -165,10 +166,11 @@ static void co_fn create(world *w, space *k, random_state *dice)
 {
     (void)k, (void)dice;
     QUERY(q, CL_ONE);
-    sim_say(w->sim, "system_auth has the factor %u", w->role_replicas);
+    sim_say(w->sim, "system_auth has the factor %u%s", w->role_replicas,
+            w->roles_follow ? ", and follows the ring" : "");
     while (roles.n < FIRST_ROLES)
         create_role(w);
-    if (w->role_replicas > 1)
+    if (!w->roles_follow)
         query_insist(w, &q,
                      "ALTER KEYSPACE system_auth WITH replication = {'class': 'SimpleStrategy', "
                      "'replication_factor': %u}",

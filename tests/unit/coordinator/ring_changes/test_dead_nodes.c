@@ -112,7 +112,10 @@ static void co_fn start_fourth(void *arg)
 static bool co_fn joins_beside_a_dead_node(small_ring *r)
 {
     small_ring_fix_tokens(r, 4);
-    for (unsigned i = 0; i < 3; i++)
+    small_ring_start(r, 0);
+    run(r, "ALTER KEYSPACE system_auth WITH replication = "
+           "{'class': 'SimpleStrategy', 'replication_factor': 1}");
+    for (unsigned i = 1; i < 3; i++)
         small_ring_start(r, i);
     crash(r, 2, 2);
     env_spawn(sim_env(r->sim), start_fourth, r);
@@ -126,6 +129,7 @@ static bool co_fn joins_beside_a_dead_node(small_ring *r)
 
 static void co_fn join_with_roles(small_ring *r)
 {
+    r->logs_in = true;
     check(!joins_beside_a_dead_node(r));
 }
 
