@@ -36,6 +36,8 @@ function manualSteps(settings, nodes, { address, datacenter, rack }) {
     step('Copy the package to the new machine, and install it.', 'sudo apt install ./ilion_*.deb'),
     step('Replace the content of /etc/ilion/cassandra.yaml. Add the other settings that you have changed on your nodes.',
       yaml(settings, seeds.map((node) => node.address), address)),
+    !settings.authenticator.endsWith('AllowAllAuthenticator')
+      && step('Run this on a member, and add its output to that file as cluster_secret.', 'sudo nodetool getclustersecret'),
     encrypted && step('This cluster uses TLS. Copy the encryption options from another node, and give the new node its own keystore.'),
     place === 'rackdc' && step('Replace the content of /etc/ilion/cassandra-rackdc.properties.', `dc=${datacenter}\nrack=${rack}`),
     place === 'topology' && step('Add this line to /etc/ilion/cassandra-topology.properties on every node, and copy that file to the new one.',

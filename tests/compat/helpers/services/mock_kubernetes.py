@@ -147,7 +147,8 @@ class MockKubernetes:
 
     def add_image(self, tag, iliond):
         image = self.dir / f'ilion:{tag}'
-        for source, folder in [(iliond, 'libexec/ilion'), (iliond.parent / '../runtime/tls/ilion-tls.so', 'libexec/runtime/tls'),
+        tls_module = require_program().parents[1] / 'runtime/tls/ilion-tls.so'  # for the cluster's secret
+        for source, folder in [(iliond, 'libexec/ilion'), (tls_module, 'libexec/runtime/tls'),
                                (TOOLS / 'cqlsh', 'bin'), (ROOT / 'bin/cassandra', 'bin'),
                                (ROOT / 'bin/cassandra.in.sh', 'bin'), (ROOT / 'containers/docker-entrypoint.sh', 'bin')]:
             (image / folder).mkdir(parents=True, exist_ok=True)
