@@ -18,7 +18,7 @@
 #include "server/membership/peer_list.h"
 #include "server/membership/safeguards.h"
 #include "server/membership/schema_sync.h"
-#include "server/membership/secret.h"
+#include "server/membership/secret/secret.h"
 #include "server/membership/token_claims.h"
 #include "server/native/connection.h"
 #include "server/observe/storage_guards.h"

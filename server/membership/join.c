@@ -13,7 +13,7 @@
 #include "server/membership/peer_list.h"
 #include "server/membership/safeguards.h"
 #include "server/membership/schema_sync.h"
-#include "server/membership/secret.h"
+#include "server/membership/secret/secret.h"
 #include "server/membership/topology_file.h"
 #include "storage/storage.h"
 

@@ -2,7 +2,7 @@
 #include "base/must.h"
 #include "base/text.h"
 #include "server/admin/endpoints/handlers.h"
-#include "server/membership/secret.h"
+#include "server/membership/secret/secret.h"
 
 /* ---- describecluster ---- */
 

@@ -3,7 +3,7 @@
 #include "server/admin/monitor/monitor.h"
 #include "server/admin/monitor/verdict/findings.h"
 #include "server/core/protections.h"
-#include "server/membership/secret.h"
+#include "server/membership/secret/secret.h"
 
 /* Members may differ for this long after the last start of a node with changed protections. */
 enum { ROLLING_CHANGE_S = 3600 };
@@ -183,6 +183,9 @@ static void find_open_storage_port(const findings *f)
     if (gap == SECRET_NOT_REQUIRED) {
         words.evidence = "cassandra.yaml names AllowAllInternodeAuthenticator.";
         words.advice = "Remove internode_authenticator from every node, and restart them.";
+    } else if (gap == SECRET_WELL_KNOWN) {
+        words.evidence = "The cluster's secret is the well-known default password.";
+        words.advice = "Set the same cluster_secret on every node, and restart one at a time.";
     } else if (gap == SECRET_CHANGING) {
         words.level = LEVEL_NOTICE;
         words.text = "The cluster's former secret is still accepted.";

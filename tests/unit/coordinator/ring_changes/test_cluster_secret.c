@@ -1,6 +1,6 @@
 /* How a ring gets, keeps and changes its secret. The last member is the newcomer. */
 #include "gossip/trust.h"
-#include "server/membership/secret.h"
+#include "server/membership/secret/secret.h"
 #include "tests/unit/coordinator/small_ring.h"
 #include "tests/unit/test_main.h"
 
@@ -137,7 +137,8 @@ static void co_fn a_member_that_is_down_is_awaited(small_ring *r)
 
 static void co_fn the_secret_changes_one_node_at_a_time(small_ring *r)
 {
-    start_members(r, PASSWORDS, FIRST);
+    start_members(r, PASSWORDS, "cassandra");
+    check(gap_of(r, 0) == SECRET_WELL_KNOWN);
     restart(r, 0, PASSWORDS, "a typing mistake");
     for (unsigned i = 0; i < MEMBERS; i++) {
         check_whole(r, MEMBERS);
@@ -146,7 +147,7 @@ static void co_fn the_secret_changes_one_node_at_a_time(small_ring *r)
     }
     check_whole(r, MEMBERS);
     check(strcmp(common_secret(r), SECOND) == 0);
-    check_refused(r, PASSWORDS, FIRST);
+    check_refused(r, PASSWORDS, "cassandra");
     check_admitted(r, PASSWORDS, SECOND);
 }
 

@@ -1,4 +1,4 @@
-#include "server/membership/secret.h"
+#include "server/membership/secret/secret.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -8,7 +8,7 @@
 #include "gossip/members.h"
 #include "server/core/state.h"
 #include "server/membership/cluster_internal.h"
-#include "server/membership/secret_file.h"
+#include "server/membership/secret/secret_file.h"
 
 enum {
     PERIOD_US = 1000000,
@@ -42,6 +42,13 @@ static bool has_own_secret(const node *n)
 static bool wants_secret(const node *n)
 {
     return has_own_secret(n) && !n->config->admits_any_peer;
+}
+
+/* The image names the default password, so that it works from outside the container. */
+static bool is_well_known(const config *c)
+{
+    const char *text = c->cluster_secret ? c->cluster_secret : c->initial_superuser_password;
+    return text && strcmp(text, "cassandra") == 0 && !address_is_loopback(c->listen_address);
 }
 
 static local_trust local_trust_of(const config *c)
@@ -385,6 +392,9 @@ void co_fn secret_start(cluster_secret *s)
         log_warn(s->node->home->log,
                  "The storage port admits any node until all members run Ilion %s with passwords",
                  release_version_text(RELEASE_0_9));
+    if (wants_secret(s->node) && is_well_known(s->node->config))
+        log_warn(s->node->home->log, "The cluster's secret is the well-known default password, so "
+                                     "any node can join. Set cluster_secret on all nodes");
     if (has_work(s))
         background_spawn(&s->node->cluster_tasks, run_rounds, s);
 }
@@ -413,6 +423,8 @@ secret_gap secret_find_gap(const node *n, const char **ret_member)
     *ret_member = s->awaited;
     if (!wants_secret(n))
         return has_own_secret(n) ? SECRET_NOT_REQUIRED : SECRET_NO_GAP;
+    if (is_well_known(n->config))
+        return SECRET_WELL_KNOWN;
     if (!*s->awaited)
         return SECRET_NO_GAP;
     return s->mode == TRUST_ALL_FOR_NOW ? SECRET_AWAITED

@@ -1,4 +1,4 @@
-#include "server/membership/secret_file.h"
+#include "server/membership/secret/secret_file.h"
 
 #include <sys/stat.h>
 
