@@ -532,6 +532,9 @@ condition_left(A) ::= ident(N) DOT ident(F). {
 condition(A) ::= condition_left(A) compare(O) term(T).    { A->op = O; A->value = T; }
 condition(A) ::= condition_left(A) IN LP opt_terms(T) RP. { A->op = AST_IN; A->values = T; }
 condition(A) ::= condition_left(A) IN marker(T).          { A->op = AST_IN; A->value = T; }
+condition(A) ::= condition_left(A) IS(T). {
+    parser_fail(p, T, "a condition of IF compares with = null or != null, not with IS");
+}
 condition(A) ::= condition_left(A) CONTAINS term(T).      { A->op = AST_CONTAINS; A->value = T; }
 condition(A) ::= condition_left(A) CONTAINS KEY term(T).  { A->op = AST_CONTAINS_KEY; A->value = T; }
 

@@ -257,19 +257,40 @@ static void warn_of_twin(ddl_step *s, const wanted_index *w)
                  w->name, twin->name);
 }
 
-static int refuse_duplicate(const ddl_step *s, const wanted_index *w, const index_def *equal)
+static bool are_both_sai(const wanted_index *w, const index_def *equal)
 {
-    bool same = w->options.n + 1 == equal->options.n;
-    for (unsigned i = 0; i < w->options.n && same; i++) {
-        const char *value = options_get(equal->options, w->options.p[i].name);
-        same = value && !strcmp(value, w->options.p[i].value);
+    return index_options_are_sai(w->options) && index_options_are_sai(equal->options);
+}
+
+/* SAI's class has several names. */
+static bool has_other_options(const wanted_index *w, const index_def *equal)
+{
+    bool same = !w->options.n || w->options.n + 1 == equal->options.n;
+    for (const option *o = w->options.p; o < w->options.p + w->options.n && same; o++) {
+        const char *value = options_get(equal->options, o->name);
+        same = value && (!strcmp(value, o->value) ||
+                         (!strcmp(o->name, "class_name") && are_both_sai(w, equal)));
     }
-    if (!same && index_options_are_sai(w->options) && index_options_are_sai(equal->options))
+    return !same;
+}
+
+/* For a column that already has an index which answers the same queries. */
+static int judge_duplicate(ddl_step *s, const wanted_index *w, const index_def *equal)
+{
+    const bool differs = has_other_options(w, equal);
+    if (differs && are_both_sai(w, equal))
         return err_set(s->rq->err, ERR_INVALID,
                        "Cannot create more than one storage-attached index on the same column: %s",
                        w->column->name);
-    return err_set(s->rq->err, ERR_INVALID, "Index %s is a duplicate of existing index %s", w->name,
-                   equal->name);
+    if (!s->d->ast->create_index->if_not_exists)
+        return err_set(s->rq->err, ERR_INVALID, "Index %s is a duplicate of existing index %s",
+                       w->name, equal->name);
+    if (differs)
+        ddl_warn(s->d,
+                 "No index was created, because column %s already has the index %s, with "
+                 "another class or other options. Drop that one first.",
+                 w->column->name, equal->name);
+    return 0;
 }
 
 int co_fn ddl_create_index(ddl_step *s)
@@ -306,7 +327,7 @@ int co_fn ddl_create_index(ddl_step *s)
         return r;
     const index_def *equal = find_equal(&w, w.local);
     if (equal)
-        return ast->if_not_exists ? 0 : refuse_duplicate(s, &w, equal);
+        return judge_duplicate(s, &w, equal);
     if ((r = check_options(s, &w, &class)) < 0)
         return r;
     warn_of_twin(s, &w);

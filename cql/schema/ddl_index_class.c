@@ -38,7 +38,7 @@ static int co_fn read_view_properties(ddl_step *s, const ast_properties *given)
         return ERR_SYNTAX;
     for (const ast_property *p = given->at; p < given->at + given->n; p++) {
         if (bytes_eq_str_nocase(p->name.name, "options"))
-            return refuse(s, "Cannot specify options for a non-CUSTOM index");
+            return refuse(s, "Cannot specify options for a non-CUSTOM index. Add USING 'sai'");
         if (bytes_eq_str(p->name.name, "synchronous_updates") && p->value->kind == AST_BOOLEAN)
             continue;
         names[n] = (option){arena_str(a, p->name.name), ""};

@@ -239,12 +239,17 @@ static int check_relation(wanted_view *w, const ast_relation *r)
             ast_relation_text(r, w->s->rq->arena));
     for (uint32_t i = 0; i < r->columns.n; i++) {
         const column *c = table_column(w->base, r->columns.at[i].name);
-        if (!c || is_key(c) || r->op == AST_IS_NOT || in_key(w, c))
+        if (!c || is_key(c) || in_key(w, c))
             continue;
-        return err_set(w->s->rq->err, ERR_INVALID,
-                       "Non-primary key columns can only be restricted with 'IS NOT NULL' "
-                       "(got: %s restricted illegally)",
-                       c->name);
+        if (r->op != AST_IS_NOT)
+            return err_set(w->s->rq->err, ERR_INVALID,
+                           "Non-primary key columns can only be restricted with 'IS NOT NULL' "
+                           "(got: %s restricted illegally)",
+                           c->name);
+        ddl_warn(w->s->d,
+                 "The view also has the rows in which %s is null: IS NOT NULL has no effect on a "
+                 "column outside its primary key",
+                 c->name);
     }
     return 0;
 }

@@ -207,8 +207,6 @@ static int compile_order(compiler *c, const ast_select *ast, select_plan *p)
     bool *desc = arena_array(c->rq.arena, bool, c->table->n_clustering + 1);
     if (!ast->order_by.n || p->ann_index)
         return 0;
-    if (p->where.index && !p->where.key_complete)
-        return err_set(c->rq.err, ERR_INVALID, "ORDER BY with 2ndary indexes is not supported.");
     if (!p->where.key_complete)
         return err_set(c->rq.err, ERR_INVALID,
                        "ORDER BY is only supported when the partition key is restricted by an EQ "

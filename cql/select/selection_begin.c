@@ -122,6 +122,8 @@ static int read_limits(selection *s)
         r = read_limit(s->x, p->per_partition_limit, &s->at.partition_limit);
     if (p->one_per_partition)
         s->at.partition_limit = 1;
+    if (p->sort_rows && s->at.limit_left < s->at.partition_limit) /* each is read in that order */
+        s->at.partition_limit = s->at.limit_left;
     return r;
 }
 

@@ -147,7 +147,9 @@ static int co_fn check_size(exec *x, const batch_parts *b)
         memory_text(x->rq.arena, size - limit), fails ? " (see batch_size_fail_threshold)" : "");
     if (fails) {
         log_error(x->rq.env->log, "%s", text);
-        return err_set(x->rq.err, ERR_INVALID, "Batch too large");
+        return err_set(x->rq.err, ERR_INVALID,
+                       "Batch too large: it has %s, and batch_size_fail_threshold is %s",
+                       memory_text(x->rq.arena, size), memory_text(x->rq.arena, limit));
     }
     log_warn(x->rq.env->log, "%s", text);
     exec_warn(x, text);

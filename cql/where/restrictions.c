@@ -689,13 +689,10 @@ static bool add_unions(const where *w, const restriction *r, index_union *all, u
     return found.is_allowed;
 }
 
-/* Finds the unions of index lookups for the remaining IN and OR restrictions. With the partition
- * key and ALLOW FILTERING, an IN stays a filter, which costs less in a small partition. is_sai
- * means that SAI answers all conditions. */
+/* Finds the unions of index lookups for the remaining IN and OR restrictions. is_sai means that SAI
+ * answers all conditions. */
 static void place_unions(where *w, restrictions *ret, unsigned n_left, bool is_sai)
 {
-    if (w->allow_filtering && ret->key_complete && !ret->index && !w->n_ors)
-        return;
     index_union *all = arena_array(w->c->rq.arena, index_union, INDEX_CLAUSES_MAX);
     bool is_allowed = false;
     for (unsigned i = 0; i < w->n; i++)

@@ -146,8 +146,11 @@ static int co_fn bind_values(const restriction *r, exec *x, filter *f)
         if (bytes_is_unset(v) && r->op == AST_IN && r->n_values > 1) /* it matches nothing */
             continue;
         if (!v.p || bytes_is_unset(v))
-            return err_set(x->rq.err, ERR_INVALID, "Unsupported %s value for column %s",
-                           v.p ? "unset" : "null", r->columns[0]->name);
+            return err_set(x->rq.err, ERR_INVALID, "Unsupported %s value for column %s%s",
+                           v.p ? "unset" : "null", r->columns[0]->name,
+                           !v.p && r->op == AST_EQ && r->columns[0]->kind == COLUMN_REGULAR
+                               ? ". To find the rows without a value, use IS NULL"
+                               : "");
         f->values[f->n_values++] = v;
     }
     return 0;

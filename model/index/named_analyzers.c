@@ -139,11 +139,26 @@ static int add_json(reading *x, const char *text)
     return r;
 }
 
+/* Lucene has an analyzer for each language. */
+static int add_analyzer(reading *x, const char *name)
+{
+    reading language = *x;
+    language.err = NULL;
+    const int r = add_named(x, "analyzer", ANALYZERS, name);
+    if (r == 0 || set_language(&language, name) < 0)
+        return r;
+    return err_set(x->err, ERR_CONFIG,
+                   "Ilion has no analyzer '%s'. For its stemmer, use {\"tokenizer\": {\"name\": "
+                   "\"standard\"}, \"filters\": [{\"name\": \"lowercase\"}, {\"name\": "
+                   "\"snowballPorter\", \"args\": {\"language\": \"%s\"}}]}",
+                   name, language.an.stemmer);
+}
+
 int named_analyzer_read(const char *value, arena *a, analyzer *ret, err_info *err)
 {
     reading x = {.arena = a, .err = err};
     const bool is_json = value[strspn(value, " \t\r\n")] == '{';
-    const int r = is_json ? add_json(&x, value) : add_named(&x, "analyzer", ANALYZERS, value);
+    const int r = is_json ? add_json(&x, value) : add_analyzer(&x, value);
     if (r < 0)
         return r;
     if (!x.an.tokenizer && (x.an.stemmer || x.an.skips_stop_words))

@@ -49,7 +49,7 @@ def crossing(message, how):
         return 'batch_size warns', found[1] if found[2] else f'{int(found[1]) / 1024:.3f}'
     if found := re.match(r'Unlogged batch covering (\d+)', message):
         return 'unlogged_batch warns', found[1]
-    if 'READ_TOO_MANY_TOMBSTONES' in message or message == 'Batch too large':
+    if 'READ_TOO_MANY_TOMBSTONES' in message or message.startswith('Batch too large'):
         return f"{'batch_size' if message.startswith('Batch') else 'tombstones'} refuses", ''
     return None
 

@@ -8,7 +8,7 @@ from cassandra import ConsistencyLevel
 from cassandra.query import SimpleStatement
 
 from admin_client import ask
-from read_cost import cluster_with_keyspace, write_all
+from read_cost import cluster_with_keyspace, rows_scanned, write_all
 
 ROWS = 3000
 STORED = [c for c in range(ROWS) if not 500 <= c < 2200 and c % 7]
@@ -85,3 +85,13 @@ def test_replicas_get_only_the_slices_of_the_page(cluster):
     before = sent()
     assert len(list(run(cluster, 'SELECT c FROM t WHERE p = -1 AND c IN ? LIMIT 500', 10, [list(range(20000))]))) == 500
     assert 0 < sent() - before < 500_000 or len(cluster.nodes) == 1
+
+
+@pytest.mark.parametrize('order', ['ASC', 'DESC'])
+@pytest.mark.parametrize('rest', ['', 'GROUP BY p, c'])
+def test_ordered_partitions_are_read_only_up_to_the_limit(cluster, order, rest):
+    text = f'SELECT p, c, d FROM t WHERE p IN (-1, -2, 1, 2999) {rest} ORDER BY c {order}'
+    everything = list(run(cluster, text, None))
+    before = rows_scanned(cluster, 't')
+    assert list(run(cluster, text + ' LIMIT 7', None)) == everything[:7]
+    assert rows_scanned(cluster, 't') - before < 200

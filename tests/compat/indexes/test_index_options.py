@@ -257,6 +257,19 @@ def test_bad_and_idle_options(session):
         index(session, 'n', options={'mode': 'PREFIX'})
 
 
+def test_if_not_exists_ignores_no_options_in_silence(session):
+    def create(rest):
+        return session.execute('CREATE INDEX IF NOT EXISTS second ON t (v) ' + rest).response_future.warnings
+
+    keyspace_of(session, 'options')
+    session.execute('CREATE TABLE t (k int PRIMARY KEY, v text)')
+    session.execute("CREATE INDEX first ON t (v) USING 'sai'")
+    assert not create("USING 'StorageAttachedIndex'")
+    with pytest.raises(InvalidRequest, match='more than one storage-attached index'):
+        create("USING 'sai' WITH OPTIONS = {'case_sensitive': 'false'}")
+    assert 'already has the index first' in create(f"USING '{SASI}'")[0]
+
+
 def test_classes_and_targets(session):
     keyspace_of(session, 'options')
     session.execute('CREATE TABLE t (k int PRIMARY KEY, a int, b int, c int, v text)')

@@ -39,6 +39,7 @@ def keys(cluster, where, page=5000):
      'OR (a = 5 AND common = 1)', lambda c: c % 3000 in (1, 4, 5) or c % 1200 in (2, 3)),
     ('a = 1 OR s = 7', lambda c: c == -1 or c % 3000 == 1),
     ('p = 1 AND (a = 1 OR b = 2) AND u > 0 ALLOW FILTERING', lambda c: c >= 6000 and (c % 3000 == 1 or c % 1200 == 2)),
+    ('p = 1 AND a IN (1, 2) AND s IS NULL ALLOW FILTERING', lambda c: c >= 6000 and c % 3000 in (1, 2)),
     ('p IN (0, 1, 2) AND a = 1', lambda c: c % 3000 == 1),
     ('p = 1 AND b IN (3, 4) ORDER BY c DESC', lambda c: c >= 6000 and c % 1200 in (3, 4)),
     ('p = 1 AND common = 1 ORDER BY c DESC LIMIT 4', lambda c: c >= ROWS - 4)])
