@@ -12,11 +12,12 @@ static const uint64_t GREGORIAN = 0x01b21dd213814000ULL;
 
 char *uuid_format(uuid u, char out[UUID_TEXT])
 {
-    char *p = out;
-    for (int i = 0; i < 16; i++) {
-        if (i == 4 || i == 6 || i == 8 || i == 10)
-            *p++ = '-';
-        p += sprintf(p, "%02x", u.b[i]);
+    static const uint8_t starts[] = {0, 4, 6, 8, 10, 16};
+    for (size_t i = 0; i + 1 < sizeof starts; i++) {
+        char *group = out + 2 * (size_t)starts[i] + i;
+        hex_format(bytes_of(u.b + starts[i], starts[i + 1] - starts[i]), group);
+        if (i)
+            group[-1] = '-';
     }
     return out;
 }

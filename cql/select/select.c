@@ -398,9 +398,20 @@ static bool reads_on(const selection *s)
     return !s->at.finished && !s->at.stopped && !cursor_is_full(&s->at);
 }
 
+/* A collection may have more cells than any table has columns. */
+static bool omits_collection(const select_plan *p)
+{
+    const table *t = p->table;
+    for (const column *c = t->columns; c < t->columns + t->n_columns; c++)
+        if (c->kind == COLUMN_REGULAR && type_is_multicell(c->type) && p->queried &&
+            !column_filter_has(p->queried, c->id))
+            return true;
+    return false;
+}
+
 const column_filter *select_few_columns(const select_plan *p, arena *a)
 {
-    if (p->table->n_regular < 2 * p->cells.n + MANY_COLUMNS || !p->plain)
+    if (!p->plain || (p->table->n_regular < 2 * p->cells.n + MANY_COLUMNS && !omits_collection(p)))
         return NULL;
     column_id *ids = arena_array(a, column_id, p->cells.n + 1);
     for (unsigned i = 0; i < p->cells.n; i++)
@@ -480,15 +491,28 @@ static int co_fn sort_result(selection *s)
     return o.result;
 }
 
+/* What precedes each column's value in a row's object. */
+static const bytes *json_labels(const select_plan *p, arena *a)
+{
+    bytes *labels = arena_array(a, bytes, p->n_columns);
+    for (unsigned k = 0; k < p->n_columns; k++) {
+        buf label = {0};
+        buf_str(&label, k ? ", " : "{");
+        json_write_name(&label, p->specs[k].name);
+        buf_str(&label, ": ");
+        labels[k] = buf_finish(&label, a);
+    }
+    return labels;
+}
+
 /* Each row becomes one object. */
-static int co_fn row_to_json(exec *x, const select_plan *p, const bytes *values, bytes *ret)
+static int co_fn row_to_json(exec *x, const select_plan *p, const bytes *labels,
+                             const bytes *values, bytes *ret)
 {
     json_text t;
     json_text_begin(&t, &x->rq);
     for (unsigned k = 0; k < p->n_columns && t.writer.result == 0; k++) {
-        buf_str(&t.text, k ? ", " : "{");
-        json_write_name(&t.text, p->specs[k].name);
-        buf_str(&t.text, ": ");
+        buf_bytes(&t.text, labels[k]);
         json_writer_put(&t.writer, p->specs[k].type, values[k]);
     }
     buf_str(&t.text, "}");
@@ -498,9 +522,10 @@ static int co_fn row_to_json(exec *x, const select_plan *p, const bytes *values,
 static int co_fn rows_to_json(exec *x, const select_plan *p, cql_result *ret)
 {
     bytes *out = arena_array(x->rq.arena, bytes, ret->n_rows + 1);
+    const bytes *labels = json_labels(p, x->rq.arena);
     int r = 0;
     for (size_t i = 0; i < ret->n_rows && r == 0; i++) {
-        r = row_to_json(x, p, ret->values + i * p->n_columns, &out[i]);
+        r = row_to_json(x, p, labels, ret->values + i * p->n_columns, &out[i]);
         if (r == 0)
             r = pace_check(&x->pace, &x->rq, 16 * out[i].n);
     }

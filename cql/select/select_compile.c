@@ -366,13 +366,18 @@ static void plan_statics(const compiler *c, select_plan *p)
     p->wants_statics |= p->static_alone || (p->one_per_partition && table_has_static(t));
 }
 
-static void mark_columns(const term *s, bool *marks)
+typedef enum column_use { USE_CELLS, USE_VALUES } column_use;
+
+static void mark_columns(const term *s, column_use use, bool *marks)
 {
+    if (use == USE_VALUES && (s->kind == TERM_WRITETIME || s->kind == TERM_MAXWRITETIME) &&
+        s->items[0]->kind == TERM_COLUMN)
+        return;
     if (s->column)
         marks[s->column->ordinal] = true;
     for (unsigned i = 0; i < s->n_items; i++)
         if (s->items[i])
-            mark_columns(s->items[i], marks);
+            mark_columns(s->items[i], use, marks);
 }
 
 static int cmp_ids(const void *a, const void *b)
@@ -381,14 +386,13 @@ static int cmp_ids(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* The regular and static columns that the statement names. As in Cassandra, a statement that names
- * none asks for all. */
-static const column_filter *queried_columns(const select_plan *p, arena *a)
+/* The regular and static columns whose cells or values the statement uses; NULL: none. */
+static const column_filter *used_columns(const select_plan *p, column_use use, arena *a)
 {
     const table *t = p->table;
     bool *marks = arena_array(a, bool, t->n_columns);
     for (unsigned i = 0; i < p->n_columns; i++)
-        mark_columns(p->columns[i], marks);
+        mark_columns(p->columns[i], use, marks);
     for (unsigned i = 0; i < p->where.n_compared; i++)
         marks[p->where.compared[i]->columns[0]->ordinal] = true;
     if (p->where.indexed)
@@ -411,14 +415,15 @@ static const column_filter *queried_columns(const select_plan *p, arena *a)
 
 /* Returns the columns whose values the read needs, if it can omit large values of another column.
  * Returns NULL otherwise. */
-static const column_filter *valued_columns(const select_plan *p)
+static const column_filter *valued_columns(const select_plan *p, arena *a)
 {
     static const column_filter none = {0};
+    const column_filter *used = used_columns(p, USE_VALUES, a);
     const table *t = p->table;
     for (const column *c = t->columns; c < t->columns + t->n_columns; c++)
         if ((c->kind == COLUMN_REGULAR || c->kind == COLUMN_STATIC) &&
-            !type_has_fixed_size(c->type) && !column_filter_has(p->queried, c->id))
-            return p->queried ? p->queried : &none;
+            !type_has_fixed_size(c->type) && !column_filter_has(used, c->id))
+            return used ? used : &none;
     return NULL;
 }
 
@@ -487,8 +492,9 @@ static int compile_selection(compiler *c, const ast_select *ast, statement *s)
     plan_statics(c, p);
     /* Drivers must always be able to read the schema, however many tombstones it has. */
     p->has_thresholds = !p->ann_index && !keyspace_is_local(p->table->keyspace);
-    p->queried = ast->all || p->table->pivot_of ? NULL : queried_columns(p, c->rq.arena);
-    p->valued = ast->all || p->table->pivot_of ? NULL : valued_columns(p);
+    /* As in Cassandra, a statement that names only key columns asks for all. */
+    p->queried = ast->all || p->table->pivot_of ? NULL : used_columns(p, USE_CELLS, c->rq.arena);
+    p->valued = ast->all || p->table->pivot_of ? NULL : valued_columns(p, c->rq.arena);
     if (ast->json) {
         column_spec *json = arena_new(c->rq.arena, column_spec);
         *json = (column_spec){p->table->keyspace, p->table->name, "[json]", type_native(TYPE_TEXT)};

@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 
+#include "base/digits.h"
 #include "model/type/type_internal.h"
 #include "model/type/zone.h"
 
@@ -228,13 +229,28 @@ bool time_parse(bytes text, int64_t *ret_ns)
     return take_time(&r, false, ret_ns) && r.p == r.end;
 }
 
+static void put_field(buf *out, char before, int64_t n, unsigned width)
+{
+    buf_u8(out, (uint8_t)before);
+    digits_put(out, (uint64_t)n, width);
+}
+
 void date_print(buf *out, int64_t days)
 {
     int64_t y;
     unsigned m, d;
     date_of_days(days, &y, &m, &d);
-    const char *sign = y < 0 ? "-" : y > 9999 ? "+" : "";
-    buf_printf(out, "%s%04lld-%02u-%02u", sign, (long long)(y < 0 ? -y : y), m, d);
+    buf_str(out, y < 0 ? "-" : y > 9999 ? "+" : "");
+    digits_put(out, (uint64_t)(y < 0 ? -y : y), 4);
+    put_field(out, '-', m, 2);
+    put_field(out, '-', d, 2);
+}
+
+static void put_clock(buf *out, int64_t seconds)
+{
+    digits_put(out, (uint64_t)(seconds / 3600), 2);
+    put_field(out, ':', seconds / 60 % 60, 2);
+    put_field(out, ':', seconds % 60, 2);
 }
 
 /* Before the year 1: the number itself. */
@@ -247,8 +263,10 @@ static void put_moment(buf *out, int64_t ms, char gap, const char *zone)
     }
     int of_day = (int)(ms - days * 86400000);
     date_print(out, days);
-    buf_printf(out, "%c%02d:%02d:%02d.%03d%s", gap, of_day / 3600000, of_day / 60000 % 60,
-               of_day / 1000 % 60, of_day % 1000, zone);
+    buf_u8(out, (uint8_t)gap);
+    put_clock(out, of_day / 1000);
+    put_field(out, '.', of_day % 1000, 3);
+    buf_str(out, zone);
 }
 
 void timestamp_print(buf *out, int64_t ms)
@@ -268,20 +286,21 @@ void instant_print(buf *out, int64_t us)
 {
     int64_t days = floor_div(us, 86400000000);
     int64_t of_day = us - days * 86400000000;
-    int s = (int)(of_day / 1000000), fraction = (int)(of_day % 1000000);
+    int64_t fraction = of_day % 1000000;
     date_print(out, days);
-    buf_printf(out, "T%02d:%02d:%02d", s / 3600, s / 60 % 60, s % 60);
+    buf_u8(out, 'T');
+    put_clock(out, of_day / 1000000);
     if (fraction % 1000)
-        buf_printf(out, ".%06d", fraction);
+        put_field(out, '.', fraction, 6);
     else if (fraction)
-        buf_printf(out, ".%03d", fraction / 1000);
+        put_field(out, '.', fraction / 1000, 3);
     buf_str(out, "Z");
 }
 
 void time_print(buf *out, int64_t ns)
 {
-    int s = (int)(ns / 1000000000);
-    buf_printf(out, "%02d:%02d:%02d.%09d", s / 3600, s / 60 % 60, s % 60, (int)(ns % 1000000000));
+    put_clock(out, ns / 1000000000);
+    put_field(out, '.', ns % 1000000000, 9);
 }
 
 /* Units in the order in which they must stand. */

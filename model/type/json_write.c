@@ -1,10 +1,20 @@
 #include "model/type/json_write.h"
 
 #include <ctype.h>
+#include <math.h>
 
 #include "base/must.h"
 #include "base/unicode.h"
 #include "model/type/calendar.h"
+
+/* How many bytes at the start need no escape, if those above `highest` may need one. */
+static size_t count_plain(bytes s, uint8_t highest)
+{
+    size_t n = 0;
+    while (n < s.n && s.p[n] >= ' ' && s.p[n] <= highest && s.p[n] != '"' && s.p[n] != '\\')
+        n++;
+    return n;
+}
 
 /* Cassandra escapes only what JSON demands, in upper case. */
 static void put_escaped(buf *out, bytes s, bool printable)
@@ -13,6 +23,10 @@ static void put_escaped(buf *out, bytes s, bool printable)
         ['\b'] = "\\b", ['\t'] = "\\t", ['\n'] = "\\n", ['\f'] = "\\f",
         ['\r'] = "\\r", ['"'] = "\\\"", ['\\'] = "\\\\"};
     for (size_t i = 0, n; i < s.n; i += n ? n : 1) {
+        if ((n = count_plain(bytes_from(s, i), printable ? '~' : UINT8_MAX))) {
+            buf_put(out, s.p + i, n);
+            continue;
+        }
         uint32_t c = s.p[i];
         n = printable && c >= 0x80 ? unicode_next(bytes_from(s, i), &c) : 1;
         if (c < ARRAY_LEN(shorts) && shorts[c])
@@ -66,12 +80,9 @@ void json_write_name(buf *out, const char *name)
     bool lower = true;
     for (const char *p = name; *p; p++)
         lower &= !isupper((unsigned char)*p);
-    buf b = {0};
-    buf_str(&b, lower ? "" : "\"");
-    buf_str(&b, name);
-    buf_str(&b, lower ? "" : "\"");
-    json_write_string(out, buf_view(&b));
-    buf_done(&b);
+    buf_str(out, lower ? "\"" : "\"\\\"");
+    put_escaped(out, bytes_str(name), false);
+    buf_str(out, lower ? "\"" : "\\\"\"");
 }
 
 /* Keys are strings, whatever they are of. */
@@ -125,10 +136,23 @@ static bool is_number(type_kind k)
            k == TYPE_TINYINT || k == TYPE_BOOLEAN;
 }
 
-/* JSON has no NaN and no infinities. */
-static bool is_finite(const char *text)
+/* Values whose text needs no escape. JSON has no NaN and no infinities. */
+static void put_literal(json_writer *w, const type *t, bytes value)
 {
-    return !strchr(text, 'N') && !strchr(text, 'I');
+    buf *out = w->out;
+    const size_t start = out->n;
+    const bool is_real = t->kind == TYPE_FLOAT || t->kind == TYPE_DOUBLE;
+    const bool is_finite =
+        !is_real || value.n != (t->kind == TYPE_FLOAT ? 4 : 8) || isfinite(get_real(value));
+    const char *quote = is_number(t->kind) && value.n && is_finite ? "" : "\"";
+    if (!is_finite && !w->names_non_finite) {
+        buf_str(out, "null");
+        return;
+    }
+    buf_str(out, quote);
+    type_print(out, t, value, false);
+    buf_str(out, quote);
+    count_written(w, out->n - start);
 }
 
 void json_writer_put(json_writer *w, const type *t, bytes value)
@@ -152,13 +176,10 @@ void json_writer_put(json_writer *w, const type *t, bytes value)
         buf_u8(out, '"');
         return;
     }
-    char *text = type_to_text(w->arena, t, value, false);
-    if (!is_number(t->kind) || !*text || (w->names_non_finite && !is_finite(text))) {
-        put_string(w, bytes_str(text));
-        return;
-    }
-    buf_str(out, is_finite(text) ? text : "null");
-    count_written(w, strlen(text));
+    if (is_number(t->kind) || t->kind == TYPE_UUID || t->kind == TYPE_TIMEUUID)
+        put_literal(w, t, value);
+    else
+        put_string(w, bytes_str(type_to_text(w->arena, t, value, false)));
 }
 
 void json_write(buf *out, const type *t, bytes value, arena *a)

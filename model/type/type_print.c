@@ -1,5 +1,6 @@
 /* type_print.c: values as CQL literals. */
 
+#include "base/digits.h"
 #include "base/hex.h"
 #include "base/text.h"
 #include "base/uuid.h"
@@ -143,7 +144,7 @@ static void print_native(buf *out, const type *t, bytes v)
     case TYPE_INT:
     case TYPE_SMALLINT:
     case TYPE_TINYINT:
-        buf_printf(out, "%lld", (long long)get_signed(v));
+        digits_put_signed(out, get_signed(v));
         return;
     case TYPE_FLOAT:
     case TYPE_DOUBLE:
