@@ -492,8 +492,8 @@ rpc_port: 9160
 # The password of a new cluster's superuser, cassandra. Without it, the password is cassandra, and
 # works only on the node's machine. It applies only when the role is created.
 # initial_superuser_password:
-# What nodes prove to each other on storage_port. With passwords, a new node derives it from
-# initial_superuser_password, and stores it. nodetool getclustersecret prints it.
+# What nodes prove to each other on storage_port. With passwords, a new cluster derives it from
+# initial_superuser_password, and each node stores it. nodetool getclustersecret prints it.
 # cluster_secret:
 
 # An LDAP directory checks the passwords of the names that ADD IDENTITY 'ldap:NAME' has bound to a

@@ -53,6 +53,31 @@ static void warn_once(incoming *c, int what, const char *text)
     env_post(f->m->home, log_refusal, f);
 }
 
+/* ---- claims of untrusted peers ---- */
+
+typedef struct claim {
+    messaging *m;
+    char peer[INTERNODE_ADDRESS_MAX + 1];
+} claim;
+
+static void pass_claim(void *arg)
+{
+    claim *x = arg;
+    x->m->on_claim(x->m->arg, x->peer);
+    free(x);
+}
+
+static void note_claim(const incoming *c, const char *peer, uuid expected)
+{
+    messaging *m = c->lane->m;
+    if (!m->on_claim || uuid_eq(expected, (uuid){0}) || uuid_eq(expected, c->lane->host))
+        return;
+    claim *x = xzalloc(sizeof *x);
+    x->m = m;
+    strcpy(x->peer, peer);
+    env_post(m->home, pass_claim, x);
+}
+
 /* ---- handshake ---- */
 
 /* Whether the node that sent this hello may talk to this one. */
@@ -219,6 +244,8 @@ static int co_fn answer_hello(incoming *c, const internode_hello *h, size_t size
     if (a.verdict != VERDICT_WELCOME)
         a.version = INTERNODE_VERSION_MAX;
     send_answer(c, &a);
+    if (a.verdict == VERDICT_UNTRUSTED)
+        note_claim(c, x.connecting.address, h->expected_host);
     if (a.verdict != VERDICT_WELCOME) {
         warn_once(c, (int)a.verdict, why.text);
         return ERR_REFUSED;

@@ -86,6 +86,7 @@ static void put_hello(peer_link *p, bytes nonce)
         .dc_checksum = m->dc_checksum,
         .tag_checksum = m->tag_checksum,
         .nonce = nonce,
+        .expected_host = p->expected_host,
     };
     internode_put_hello(stream_output(p->channel.stream), &hello);
 }

@@ -103,6 +103,7 @@ struct messaging {
     memory_budget *memory;
     const char *(*find)(void *arg, env *e, const char *peer);
     unsigned (*held_writes)(void *arg, const env *e);
+    void (*on_claim)(void *arg, const char *peer);
     void *arg;
     messaging_tls tls;
     struct tracer *tracer;

@@ -526,6 +526,7 @@ messaging *messaging_new(env *home, const messaging_options *o)
     m->tracer = o->tracer;
     m->find = o->find;
     m->held_writes = o->held_writes;
+    m->on_claim = o->on_claim;
     m->tls = o->tls;
     m->arg = o->arg;
     m->memory = o->memory;

@@ -57,6 +57,8 @@ typedef struct messaging_options {
     const char *(*find)(void *arg, env *e, const char *peer);
     /* How many writes storage delays on this worker; NULL: none. Must not suspend. */
     unsigned (*held_writes)(void *arg, const env *e);
+    /* On worker 0: a peer that lacks the secret knows another host at this node's address. */
+    void (*on_claim)(void *arg, const char *peer);
     void *arg;
     memory_budget *memory; /* of requests that come in; NULL: they have no limit */
     messaging_tls tls;     /* its arg is the same */

@@ -80,6 +80,8 @@ void internode_put_hello(buf *out, const internode_hello *h)
         buf_be32(out, h->tag_checksum);
     if (h->workers)
         buf_bytes(out, h->nonce);
+    if (h->workers && h->nonce.n)
+        buf_bytes(out, uuid_bytes(&h->expected_host));
     greeting_end(out, at);
 }
 
@@ -108,6 +110,8 @@ int internode_read_hello(bytes in, internode_hello *ret, size_t *ret_size, err_i
         h.dc_checksum = rd_be32(&rd);
         h.tag_checksum = rd_left(&rd) >= sizeof h.tag_checksum ? rd_be32(&rd) : 0;
         h.nonce = rd_left(&rd) >= INTERNODE_NONCE ? rd_take(&rd, INTERNODE_NONCE) : BYTES_EMPTY;
+        if (h.nonce.n && rd_left(&rd) >= sizeof h.expected_host)
+            h.expected_host = rd_uuid(&rd);
     }
     if (rd.bad || !is_address(h.address))
         return err_set(e, ERR_PROTOCOL, "a malformed hello");

@@ -160,7 +160,8 @@ typedef struct internode_hello {
     internode_compression compression; /* likewise; it needs `workers` */
     uint32_t dc_checksum;              /* with compression: CRC-32 of its data center's name */
     uint32_t tag_checksum;             /* with workers: CRC-32 of its cluster_tag; 0: none */
-    bytes nonce; /* with workers: INTERNODE_NONCE bytes if the sender can meet a challenge */
+    bytes nonce;        /* with workers: INTERNODE_NONCE bytes if the sender can meet a challenge */
+    uuid expected_host; /* with a nonce: that the sender's ring has at this address; zeros: none */
 } internode_hello;
 
 typedef struct internode_proof {

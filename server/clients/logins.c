@@ -102,14 +102,16 @@ int co_fn connection_login(node *n, connection *c, request *rq, bytes name, byte
     int r = identity.p ? certificate_login(n, rq, identity, &logged_in)
                        : cql_attempt_login(n->cql, rq, &attempt, &logged_in);
     c->logging_in = false;
-    if (r == ERR_ROLES_UNREADABLE)
+    const bool was_unreadable = r == ERR_ROLES_UNREADABLE;
+    if (was_unreadable)
         r = rq->err->code = cql_login_client_error(n->cql, rq, r);
     if (r == ERR_UNAVAILABLE)
         close_undecided(c);
     c->failed_logins = r < 0 ? c->failed_logins + 1 : 0;
     if (identity.p)
         name = identity, password = BYTES_EMPTY;
-    c->login_revoked = r == ERR_BAD_CREDENTIALS && cql_has_revoked(n->cql, rq->env, name, password);
+    c->login_may_recover = r == ERR_BAD_CREDENTIALS &&
+                           (was_unreadable || cql_has_revoked(n->cql, rq->env, name, password));
     if (r < 0)
         return r;
     connection_log_out(c);

@@ -96,10 +96,14 @@ bool state_is_of_this_release(bytes generation, bytes release)
 
 int co_fn state_last_release(node *n, arena *a, release_number *ret, err_info *err)
 {
-    bytes v;
-    const int r = state_get(n, "release", a, &v, err);
-    *ret = v.n == 5 ? release_of_net_version(bytes_str(arena_printf(a, "%u", v.p[4])))
-                    : RELEASE_UNKNOWN;
+    bytes v = BYTES_NULL;
+    int32_t generation;
+    int r = state_last_generation(n, a, &generation, err);
+    if (r == 0)
+        r = state_get(n, "release", a, &v, err);
+    *ret = v.n == 5     ? release_of_net_version(bytes_str(arena_printf(a, "%u", v.p[4])))
+           : generation ? RELEASE_UNKNOWN
+                        : RELEASE_CURRENT;
     return r;
 }
 

@@ -28,7 +28,8 @@ int co_fn state_save_generation(node *n, err_info *err);
 /* Whether this release stored the last generation, given the values of the keys "gossip_generation"
  * and "release". */
 bool state_is_of_this_release(bytes generation, bytes release);
-/* The release that stored a generation last, as far as it has recorded itself. */
+/* The release that stored a generation last, as far as it has recorded itself. A node that has
+ * never run counts as this release's. */
 int co_fn state_last_release(node *n, arena *a, release_number *ret, err_info *err);
 /* Writes the system keyspaces' own rows into system_schema, for clients that list them; only when
  * they differ from what was written before, or some are missing. */

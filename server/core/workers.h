@@ -37,8 +37,8 @@ typedef struct connection {
     login_session *session; /* of that login */
     unsigned failed_logins; /* since the last successful one */
     bool logging_in;
-    bool login_undecided; /* an identity service is down, so it closes without an answer */
-    bool login_revoked;   /* its failed login is one whose connections the node has closed */
+    bool login_undecided;   /* an identity service is down, so it closes without an answer */
+    bool login_may_recover; /* its failed login was revoked, or the roles were unreadable */
     /* For connections that carry requests (client_io.h). */
     bool requires_login;
     bool is_barred; /* it comes from another machine, and the node serves only its own */

@@ -148,6 +148,12 @@ static void take_change(void *arg, const gossip_change *c)
     env_signal_change(n->home);
 }
 
+static void take_claim(void *arg, const char *peer)
+{
+    const node *n = arg;
+    safeguards_see_claim(n->cluster->safeguards, peer);
+}
+
 /* ---- opening ---- */
 
 /* Whether a client has changed a role through this node, which at once marks the ring as used (it
@@ -224,6 +230,7 @@ static void open_messaging(node *n)
         .connect_timeout_us = c->internode_tcp_connect_timeout_ms * 1000,
         .find = c->prefer_local ? find_peer : NULL,
         .held_writes = count_held_writes,
+        .on_claim = take_claim,
         .arg = n,
         .tls = encryption_of_peers(n),
         .queue_bytes = MIN(n->client_memory.shared_max / 4 / MAX(n->n_workers, 2), QUEUE_BYTES_MAX),

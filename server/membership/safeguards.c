@@ -63,6 +63,19 @@ void safeguards_see_change(safeguards *s, const gossip_change *c)
     }
 }
 
+void safeguards_see_claim(safeguards *s, const char *peer)
+{
+    const gossip *g = gossiper_state(s->node->gossiper);
+    if (s->refusal || !s->running || gossip_size(g) > 1 || gossip_has_history(g) ||
+        refusal_is_overridden(s, REFUSAL_ADDRESS))
+        return;
+    refusal_set(s, REFUSAL_ADDRESS, &s->why,
+                "The ring of /%s has another node at this address, and another secret. Set "
+                "cluster_secret to what nodetool getclustersecret prints there",
+                peer);
+    refuse(s, REFUSAL_ADDRESS);
+}
+
 static bool started_later(const endpoint *a, const endpoint *b)
 {
     return a->generation != b->generation ? a->generation > b->generation

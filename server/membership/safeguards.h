@@ -31,6 +31,9 @@ int64_t safeguards_last_up_us(const safeguards *s);
 int64_t safeguards_last_run_us(const safeguards *s);
 /* Checks a joining node's tokens against the current ring. */
 int co_fn safeguards_check_tokens(safeguards *s, err_info *err);
+/* A peer with another secret knows another host at this address. Anyone can say that, so it stops
+ * only a node that is alone and has no history, such as a seed that has lost its disk. */
+void safeguards_see_claim(safeguards *s, const char *peer);
 /* Writes the refusal of a node whose address belongs to another host. Returns ERR_EXISTS. */
 int safeguards_refuse_address(const safeguards *s, err_info *err);
 

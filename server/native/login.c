@@ -12,10 +12,12 @@ void co_fn native_request_login(native_call *r)
 }
 
 /* The Python driver never reconnects to a node that has refused its login, so an application would
- * stay out after its role was restored. It does retry after a protocol error. */
+ * stay out after an outage, or after its role was restored. It does retry after a protocol error.
+ */
 static bool would_give_up(const native_connection *c)
 {
-    return c->base.login_revoked && memmem(c->startup.p, c->startup.n, "Python", strlen("Python"));
+    return c->base.login_may_recover &&
+           memmem(c->startup.p, c->startup.n, "Python", strlen("Python"));
 }
 
 int co_fn native_handle_login(native_call *r)

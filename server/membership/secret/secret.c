@@ -23,6 +23,7 @@ struct cluster_secret {
     node *node;
     const key_engine *engine;
     secret_list list;
+    secret_key well_known; /* of the default password, if the configuration names that */
     trust_mode mode;
     bool is_started;
     bool is_stored;   /* the file has `list` */
@@ -45,10 +46,22 @@ static bool wants_secret(const node *n)
 }
 
 /* The image names the default password, so that it works from outside the container. */
-static bool is_well_known(const config *c)
+static int co_fn derive_well_known(cluster_secret *s, err_info *err)
 {
+    const config *c = s->node->config;
     const char *text = c->cluster_secret ? c->cluster_secret : c->initial_superuser_password;
-    return text && strcmp(text, "cassandra") == 0 && !address_is_loopback(c->listen_address);
+    secret_list known = {0};
+    if (!wants_secret(s->node) || !text || strcmp(text, "cassandra") != 0 ||
+        address_is_loopback(c->listen_address))
+        return 0;
+    const int r = secret_list_derive(s->node, s->engine, text, RANK_PASSWORD, &known, err);
+    s->well_known = known.at[0];
+    return r;
+}
+
+static bool is_well_known(const cluster_secret *s)
+{
+    return s->list.n && memcmp(&s->list.at[0], &s->well_known, sizeof s->well_known) == 0;
 }
 
 static local_trust local_trust_of(const config *c)
@@ -327,19 +340,36 @@ cluster_secret *secret_free(cluster_secret *s)
     return NULL;
 }
 
-/* A node that has gone back to a release without secrets has been open since. */
-static int co_fn load_record(cluster_secret *s, err_info *err)
+/* *ret_is_upgrade: a release without secrets has run the node last, and so has left it open. */
+static int co_fn load_record(cluster_secret *s, bool *ret_is_upgrade, err_info *err)
 {
     arena a;
     bytes value;
-    release_number last = RELEASE_UNKNOWN;
+    release_number last = RELEASE_CURRENT;
     arena_init(&a, 64);
     int r = state_get(s->node, STATE_CLOSED, &a, &value, err);
     if (r == 0)
         r = state_last_release(s->node, &a, &last, err);
     s->is_recorded = value.n;
     arena_done(&a);
-    return r == 0 && last == RELEASE_0_8 ? record(s, false, err) : r;
+    *ret_is_upgrade = last < RELEASE_0_9;
+    return r == 0 && *ret_is_upgrade ? record(s, false, err) : r;
+}
+
+/* The first password of an upgraded cluster may have been retired long ago, and be widely known. */
+static int co_fn configure_list(cluster_secret *s, bool is_upgrade, err_info *err)
+{
+    node *n = s->node;
+    const char *named = n->config->cluster_secret,
+               *password = n->config->initial_superuser_password;
+    if (named)
+        return secret_list_derive(n, s->engine, named, RANK_FIXED, &s->list, err);
+    if (s->list.n || !node_requires_login(n))
+        return 0;
+    if (password && !is_upgrade)
+        return secret_list_derive(n, s->engine, password, RANK_PASSWORD, &s->list, err);
+    secret_list_make_up(n->home, &s->list);
+    return 0;
 }
 
 static trust_mode first_mode(const cluster_secret *s, bool has_peers)
@@ -356,14 +386,17 @@ int co_fn secret_load(cluster_secret *s, err_info *err)
 {
     node *n = s->node;
     secret_list stored;
+    bool is_upgrade = false;
     int r = secret_file_read(n, &stored, err);
     s->list = stored;
     if (r == 0 && (stored.n || has_own_secret(n)))
         r = env_load_keys(n->home, &s->engine, err);
     if (r == 0)
-        r = secret_list_configure(n, s->engine, &s->list, err);
+        r = load_record(s, &is_upgrade, err);
     if (r == 0)
-        r = load_record(s, err);
+        r = configure_list(s, is_upgrade, err);
+    if (r == 0)
+        r = derive_well_known(s, err);
     if (r < 0)
         return r;
     s->is_stored = memcmp(&stored, &s->list, sizeof stored) == 0;
@@ -380,9 +413,14 @@ void secret_choose_peers(cluster_secret *s)
 
 void co_fn secret_start(cluster_secret *s)
 {
-    s->mode = messaging_trust(s->node->messaging).mode;
-    if (s->mode == TRUST_AS_SEEDS)
-        s->mode = TRUST_PROVEN;
+    if (s->mode == TRUST_AS_SEEDS) {
+        const bool seeds_are_open = messaging_trust(s->node->messaging).mode == TRUST_ALL_FOR_NOW;
+        s->mode = seeds_are_open ? TRUST_ALL_FOR_NOW : TRUST_PROVEN;
+        if (seeds_are_open && s->list.rank == RANK_PASSWORD) { /* as in configure_list */
+            secret_list_make_up(s->node->home, &s->list);
+            s->is_stored = false;
+        }
+    }
     publish(s);
     store(s);
     if (!count_peers(s->node))
@@ -392,7 +430,7 @@ void co_fn secret_start(cluster_secret *s)
         log_warn(s->node->home->log,
                  "The storage port admits any node until all members run Ilion %s with passwords",
                  release_version_text(RELEASE_0_9));
-    if (wants_secret(s->node) && is_well_known(s->node->config))
+    if (is_well_known(s))
         log_warn(s->node->home->log, "The cluster's secret is the well-known default password, so "
                                      "any node can join. Set cluster_secret on all nodes");
     if (has_work(s))
@@ -423,7 +461,7 @@ secret_gap secret_find_gap(const node *n, const char **ret_member)
     *ret_member = s->awaited;
     if (!wants_secret(n))
         return has_own_secret(n) ? SECRET_NOT_REQUIRED : SECRET_NO_GAP;
-    if (is_well_known(n->config))
+    if (is_well_known(s))
         return SECRET_WELL_KNOWN;
     if (!*s->awaited)
         return SECRET_NO_GAP;

@@ -124,20 +124,17 @@ static int derive(void *arg, err_info *err)
     return done ? 0 : err_set(err, ERR_CONFIG, "OpenSSL cannot derive the cluster's secret");
 }
 
-int co_fn secret_list_configure(node *n, const key_engine *engine, secret_list *l, err_info *err)
+void secret_list_make_up(env *e, secret_list *ret)
 {
-    const config *c = n->config;
-    const secret_rank rank = c->cluster_secret               ? RANK_FIXED
-                             : !node_requires_login(n)       ? RANK_NONE
-                             : c->initial_superuser_password ? RANK_PASSWORD
-                                                             : RANK_RANDOM;
-    derivation x = {engine, c->cluster_secret ? c->cluster_secret : c->initial_superuser_password,
-                    c->cluster_name};
-    if (rank <= l->rank && rank != RANK_FIXED)
-        return 0;
-    if (rank == RANK_RANDOM)
-        env_secret(n->home, x.secret.b, SECRET_BYTES);
-    const int r = rank == RANK_RANDOM ? 0 : env_offload_job(n->home, POOL_IO, derive, &x, err);
+    *ret = (secret_list){.n = 1, .rank = RANK_RANDOM};
+    env_secret(e, ret->at[0].b, SECRET_BYTES);
+}
+
+int co_fn secret_list_derive(node *n, const key_engine *engine, const char *text, secret_rank rank,
+                             secret_list *l, err_info *err)
+{
+    derivation x = {engine, text, n->config->cluster_name};
+    const int r = env_offload_job(n->home, POOL_IO, derive, &x, err);
     if (r == 0)
         secret_list_push(l, &x.secret, rank);
     return r;

@@ -28,5 +28,8 @@ void secret_list_push(secret_list *l, const secret_key *secret, secret_rank rank
 /* A file that is missing gives an empty list. So does a damaged one, with a warning. */
 int co_fn secret_file_read(node *n, secret_list *ret, err_info *err);
 int co_fn secret_file_write(node *n, const secret_list *l, err_info *err);
-/* Adds the secret that the configuration names or implies, if it takes precedence. */
-int co_fn secret_list_configure(node *n, const key_engine *engine, secret_list *l, err_info *err);
+/* Makes a list of one random secret. */
+void secret_list_make_up(env *e, secret_list *ret);
+/* Pushes the secret that a configured text stands for. */
+int co_fn secret_list_derive(node *n, const key_engine *engine, const char *text, secret_rank rank,
+                             secret_list *l, err_info *err);

@@ -92,3 +92,11 @@ def test_a_certificate_replaces_the_secret(make, tmp_path):
         n.configure(PASSWORDS + tls + 'require_client_auth: true}\n')
         n.restart()
     eventually(lambda: node.nodetool('getclustersecret').stdout == seed.nodetool('getclustersecret').stdout != '')
+
+
+def test_a_seed_that_has_lost_its_disk_and_the_secret_stops(make):
+    seed = make(HERE, PASSWORDS).start()
+    node = make(THERE, PASSWORDS + 'cluster_secret: ' + seed.nodetool('getclustersecret').stdout).start()
+    seed.remove()
+    assert f'The ring of /{THERE} has another node at this address' in make(HERE, PASSWORDS).refusal()
+    assert node.running

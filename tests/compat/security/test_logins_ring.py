@@ -5,10 +5,14 @@ import signal
 import urllib.request
 
 import pytest
+from cassandra import AuthenticationFailed
+from cassandra.auth import PlainTextAuthProvider
+from cassandra.cluster import NoHostAvailable
 
 import thrift_client
 from admin_client import ask
 from conftest import free_ports, require_program
+from driver import connected
 from role_client import RoleClient
 from logins import BAD_CREDENTIALS, INVALID, LOCAL, NETWORK, NO_ACCESS, SYNTAX, login, refused, rows, thrift_login, whole_log
 from rings import RingNode, change_config, nodetool
@@ -205,4 +209,8 @@ def test_cached_logins_outlive_system_auth(two):
         code, text = login(west, name, 'a')
         assert code == BAD_CREDENTIALS and text.startswith('Unable to perform authentication')
         assert thrift_login(west, name, 'a') == text
+    with pytest.raises(NoHostAvailable) as failure, connected(west, auth_provider=PlainTextAuthProvider('stranger', 'a')):
+        pass
+    error, = failure.value.errors.values()  # the driver would give the node up after an AuthenticationFailed
+    assert 'Unable to perform authentication' in str(error) and not isinstance(error, AuthenticationFailed)
     assert west.stop() == 0

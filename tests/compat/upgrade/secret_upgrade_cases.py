@@ -92,11 +92,14 @@ def test_a_ring_with_passwords_closes_by_itself_and_can_go_back(make):
 
 
 def test_a_new_node_joins_a_ring_of_the_previous_release(make):
-    nodes = [make(HERE, PASSWORDS, program(PREVIOUS)).start(), make(THERE, PASSWORDS).start()]
+    """The first password may have been retired, so it does not become the secret."""
+    config = PASSWORDS + 'initial_superuser_password: changeme\n'
+    nodes = [make(HERE, config, program(PREVIOUS)).start(), make(THERE, config).start()]
     eventually(lambda: is_whole(nodes))
     nodes[0].path = require_program()
     nodes[0].restart()
     eventually(lambda: all('admits no other' in node.whole_log() for node in nodes))
+    assert 'nodetool getclustersecret' in make('10.77.0.3', config).refusal()
 
 
 def test_the_check_of_an_upgrade_asks_for_an_authenticator(make):
