@@ -87,10 +87,24 @@ check_logins() {
         fail "CASSANDRA_CLIENT_ENCRYPTION and CASSANDRA_INTERNODE_ENCRYPTION are not supported. Set up TLS in cassandra.yaml"
 }
 
+# A volume that has had passwords is opened only by a choice, not by the image's default.
+keep_closed() {
+    local marker=$data/.passwords
+    case ${CASSANDRA_AUTHENTICATOR:-} in
+    *AllowAll*) rm -f "$marker" ;;
+    ?*) [[ ! -w $data ]] || : >"$marker" ;;
+    *) if [[ -e $marker && $(grep -A1 '^# A container serves its network' "$conf/cassandra.yaml") == *AllowAll* ]]; then
+        replace "$conf/cassandra.yaml" '^()authenticator *:' 'authenticator:'
+        say "This volume has had passwords, so without CASSANDRA_AUTHENTICATOR the node serves only its own container"
+    fi ;;
+    esac
+}
+
 # The default password works from outside the container only if the file names it. It then is the
-# cluster's secret too, so it is not named for a volume of an earlier image, whose ring gets a random one.
+# cluster's secret too, so it is not named for a volume of an earlier image.
 write_logins() {
     local marker=$data/.default-password
+    keep_closed
     [[ -e $data/data/MANIFEST || ! -w $data ]] || : >"$marker"
     if [[ -e $marker ]] && ! grep -Eq '^initial_superuser_password *: *[^ #]' "$conf/cassandra.yaml"; then
         set_key initial_superuser_password cassandra

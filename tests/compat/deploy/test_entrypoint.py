@@ -91,6 +91,17 @@ def test_the_variables_for_logins(run, variables, authenticator, authorizer, pas
     assert logins(done) == (f'{authenticator}Authenticator', f'{authorizer}Authorizer', password) and done.stderr == ''
 
 
+def test_a_volume_with_passwords_is_opened_only_by_a_choice(run, tmp_path):
+    def recreated(**variables):
+        (tmp_path / 'conf/cassandra.yaml').write_text(original)
+        return logins(run(**variables))[0]
+
+    original = (tmp_path / 'conf/cassandra.yaml').read_text()
+    assert recreated(PASSWORD_SEEDER='yes') == 'PasswordAuthenticator'
+    assert recreated() is None
+    assert recreated(AUTHENTICATOR='AllowAllAuthenticator') == recreated() == 'AllowAllAuthenticator'
+
+
 def test_a_lone_password_is_reported(run):
     """Testcontainers for Node.js sets these, and its clients may send no login."""
     done = run(USERNAME='test', PASSWORD='test')
