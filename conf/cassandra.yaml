@@ -89,7 +89,7 @@ endpoint_snitch: SimpleSnitch
 
 # The replication factor in each data center if CREATE KEYSPACE gives none. By default it is the number
 # of nodes there, up to 3.
-# default_keyspace_rf: 3
+# default_keyspace_rf:
 
 # ---- Addresses and ports -------------------------------------------------------------------
 

@@ -225,8 +225,6 @@ int config_finish(config *c, const config_source *s, err_info *e)
         config_derive_from_machine(c, h);
     if (r == 0)
         r = config_resolve_addresses(c, h, e);
-    if (r == 0 && config_refuses_network(c))
-        config_warn(c, "This node " CONFIG_PRIVATE_TEXT);
     return r;
 }
 
@@ -247,6 +245,8 @@ static int load(config *c, const config_source *s, err_info *e)
         r = config_finish(c, s, e);
     if (r == 0)
         r = config_read_files(c, s, e);
+    if (r == 0 && config_refuses_network(c))
+        config_warn(c, "This node " CONFIG_PRIVATE_TEXT);
     config_warn_no_effect(c, "-D", &c->state->idle_properties);
     return r;
 }

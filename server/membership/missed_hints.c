@@ -50,15 +50,17 @@ static bool is_minority(const ring *r)
 
 void missed_hints_see_ring(safeguards *s, const ring *now, const ring *before)
 {
-    for (unsigned i = 0; i < now->n_endpoints && s->node->config->join_ring; i++) {
+    if (!s->node->config->join_ring)
+        return;
+    for (unsigned i = 0; i < now->n_endpoints; i++) {
         const endpoint *e = &now->endpoints[i];
-        if (i == now->local || !e->alive || was_up(before, i, e))
-            continue;
-        add_source(s, e);
-        if (s->running && is_minority(before) && !s->hints.are_expected) {
-            s->hints.are_expected = true;
-            co_signal(s->node->home, &s->wake);
-        }
+        if (i != now->local && e->alive && !was_up(before, i, e))
+            add_source(s, e);
+    }
+    /* From the start of the absence, because requests can use the ring that ends it at once. */
+    if (s->running && is_minority(now) && !s->hints.are_expected) {
+        s->hints.are_expected = true;
+        co_signal(s->node->home, &s->wake);
     }
 }
 
@@ -74,7 +76,7 @@ static void announce(safeguards *s)
         if (!e)
             remove_source(s, x);
     }
-    s->hints.are_expected &= !all_have_answered;
+    s->hints.are_expected &= !all_have_answered || is_minority(n->ring);
     const bytes announced =
         member_value(gossip_self(gossiper_state(n->gossiper)), STATE_AWAITS_HINTS);
     const bool fetches = announced.n && n->coordinator->holdings->causes & CAUSE_UNHINTED;

@@ -166,7 +166,8 @@ static void rackdc(void **state)
     err_info e;
     char want[256];
     (void)state;
-    put("cassandra.yaml", "endpoint_snitch: GossipingPropertyFileSnitch\n");
+    put("cassandra.yaml",
+        "endpoint_snitch: GossipingPropertyFileSnitch\nauthenticator: AllowAllAuthenticator\n");
     assert_null(load(NULL, 0, &e));
     put("cassandra-rackdc.properties", "dc =WESTUS\r\nrack= R1 \r\nprefer_local=true");
     config *c = load(NULL, 0, &e);
@@ -176,7 +177,7 @@ static void rackdc(void **state)
     assert_true(c->prefer_local);
     assert_int_equal(c->warnings.n, 0);
     config_free(c);
-    put("cassandra.yaml", "endpoint_snitch: Ec2Snitch\n");
+    put("cassandra.yaml", "endpoint_snitch: Ec2Snitch\nauthenticator: AllowAllAuthenticator\n");
     c = load(NULL, 0, &e);
     assert_non_null(c);
     assert_string_equal(c->dc, "WESTUS");
