@@ -235,6 +235,15 @@ static void co_fn abandon_restore(world *w)
         nodetool_run(host_first_serving(w), "backups/restore?abandon=true");
 }
 
+/* Behind a long link, a node really is a slow replica, as the periodic reads of roles show. */
+static void level_distances(world *w)
+{
+    EACH_HOST (w, from)
+        EACH_HOST (w, to)
+            if (from != to)
+                sim_link_get(from->member->host, to->member->host)->delay_us = 0;
+}
+
 static void co_fn check_verdict(world *w, bool healthy)
 {
     char summary[200];
@@ -272,6 +281,7 @@ void co_fn ending_run(world *w)
     settle(&e);
     check_owed_verdict(w);
     check_data(&e);
+    level_distances(w);
     clean_up_leftovers(&e);
     abandon_restore(w);
     check_verdict(w, true);

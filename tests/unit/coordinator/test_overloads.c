@@ -395,24 +395,38 @@ static void co_fn load_as_a_batch_role(small_ring *r)
     load_below_the_limit(r);
 }
 
-static int64_t other_write_us; /* how long the last write_beside_a_loader took */
+static int64_t other_write_us; /* the mean of the last write_beside_a_loader */
 
-/* Times a write beside a loader that has 2.5 s of work in flight. USING TIMEOUT gives it a queue of
- * its own, so it waits only on the links. */
-static void co_fn write_beside_a_loader(small_ring *r)
+static void co_fn load_for_a_tick(writer *w)
 {
-    autofree writer *w = writer_new(r, 1);
-    while (w->sent < 10 * load->capacity) {
-        while (unanswered(w) < load->capacity * 5 / 2)
-            send_write(w, 1);
-        read_for_a_tick(w);
-    }
+    while (unanswered(w) < load->capacity * 5 / 2)
+        send_write(w, 1);
+    read_for_a_tick(w);
+}
+
+/* USING TIMEOUT gives the write a queue of its own, so it waits only on the links. */
+static int64_t co_fn time_other_write(writer *w)
+{
     const attempt *other = &w->attempts[w->sent];
+    const char *const using = w->using;
     w->using = "USING TIMEOUT 20s";
     send_write(w, 1);
+    w->using = using;
     while (other->number)
-        read_for_a_tick(w);
-    other_write_us = env_mono_us(w->env) - other->sent_us;
+        load_for_a_tick(w);
+    return env_mono_us(w->env) - other->sent_us;
+}
+
+/* Times writes beside a loader that has 2.5 s of work in flight. */
+static void co_fn write_beside_a_loader(small_ring *r)
+{
+    enum { SAMPLES = 8 };
+    autofree writer *w = writer_new(r, 1);
+    while (w->sent < 10 * load->capacity)
+        load_for_a_tick(w);
+    other_write_us = 0;
+    for (unsigned i = 0; i < SAMPLES; i++)
+        other_write_us += time_other_write(w) / SAMPLES;
     print_message("another write took %lld ms\n", (long long)other_write_us / 1000);
     finish(r, w);
     check(w->results == w->sent);
