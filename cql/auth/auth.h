@@ -108,6 +108,9 @@ typedef struct auth_values {
  * supersedes what is stored, whichever clock has dated that. ret may be NULL. */
 int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values values,
                      cql_result *ret);
+/* The same for a write whose cause has happened already. If too few replicas are up for its level,
+ * one suffices, and the others get hints. */
+int co_fn auth_write_anyway(cql *q, const request *rq, const char *text, auth_values values);
 /* auth_texts_of returns the elements of a set<text>, which may be null. auth_set_of builds such a
  * set from string literals. */
 const char **auth_texts_of(bytes set, arena *a, unsigned *ret_n);
@@ -229,6 +232,7 @@ int co_fn cidr_drop_rule(exec *x, const char *role);
 typedef struct grant {
     const char *role, *resource;
     unsigned mask;
+    bool follows_schema; /* its resource has just been created or dropped */
 } grant;
 typedef struct grants {
     unsigned n;

@@ -52,21 +52,28 @@ static int co_fn mask_before(cql *q, const request *rq, const grant *g, unsigned
     return r;
 }
 
+static int co_fn write_grant(cql *q, const request *rq, const grant *g, const char *text,
+                             auth_values values)
+{
+    return g->follows_schema ? auth_write_anyway(q, rq, text, values)
+                             : auth_query(q, rq, text, values, NULL);
+}
+
 int co_fn grant_add(cql *q, const request *rq, const grant *g, unsigned *ret_had)
 {
     const bytes values[] = {set_of(g->mask, rq->arena), bytes_str(g->role), bytes_str(g->resource)};
     const bytes index[] = {values[2], values[1]};
     int r = mask_before(q, rq, g, ret_had);
     if (r == 0)
-        r = auth_query(q, rq,
-                       "INSERT INTO system_auth.resource_role_permissons_index (resource, role) "
-                       "VALUES (?, ?)",
-                       VALUES(index), NULL);
+        r = write_grant(q, rq, g,
+                        "INSERT INTO system_auth.resource_role_permissons_index (resource, role) "
+                        "VALUES (?, ?)",
+                        VALUES(index));
     if (r == 0)
-        r = auth_query(q, rq,
-                       "UPDATE system_auth.role_permissions SET permissions = permissions + ? "
-                       "WHERE role = ? AND resource = ?",
-                       VALUES(values), NULL);
+        r = write_grant(q, rq, g,
+                        "UPDATE system_auth.role_permissions SET permissions = permissions + ? "
+                        "WHERE role = ? AND resource = ?",
+                        VALUES(values));
     *ret_had &= g->mask;
     q->auth->changes++;
     return r;
@@ -77,14 +84,14 @@ static int co_fn drop_grant(cql *q, const request *rq, const grant *g)
 {
     const bytes values[] = {bytes_str(g->role), bytes_str(g->resource)};
     const bytes index[] = {values[1], values[0]};
-    int r = auth_query(q, rq,
-                       "DELETE FROM system_auth.role_permissions WHERE role = ? AND resource = ?",
-                       VALUES(values), NULL);
+    int r = write_grant(q, rq, g,
+                        "DELETE FROM system_auth.role_permissions WHERE role = ? AND resource = ?",
+                        VALUES(values));
     if (r == 0)
-        r = auth_query(q, rq,
-                       "DELETE FROM system_auth.resource_role_permissons_index WHERE resource = ? "
-                       "AND role = ?",
-                       VALUES(index), NULL);
+        r = write_grant(q, rq, g,
+                        "DELETE FROM system_auth.resource_role_permissons_index WHERE resource = ? "
+                        "AND role = ?",
+                        VALUES(index));
     q->auth->changes++;
     return r;
 }
@@ -96,10 +103,10 @@ int co_fn grant_take(cql *q, const request *rq, const grant *g, unsigned *ret_ha
     if (r == 0 && !(*ret_had & ~g->mask))
         r = drop_grant(q, rq, g);
     else if (r == 0)
-        r = auth_query(q, rq,
-                       "UPDATE system_auth.role_permissions SET permissions = permissions - ? "
-                       "WHERE role = ? AND resource = ?",
-                       VALUES(values), NULL);
+        r = write_grant(q, rq, g,
+                        "UPDATE system_auth.role_permissions SET permissions = permissions - ? "
+                        "WHERE role = ? AND resource = ?",
+                        VALUES(values));
     *ret_had &= g->mask;
     q->auth->changes++;
     return r;
@@ -133,7 +140,7 @@ int co_fn grants_drop_resource(cql *q, const request *rq, const resource *on)
                      : auth_query(q, rq, SELECT_INDEX, NO_VALUES, &all);
     for (size_t i = 0; r == 0 && i < all.n_rows; i++) {
         const grant g = {arena_str(rq->arena, all.values[2 * i + 1]),
-                         arena_str(rq->arena, all.values[2 * i]), 0};
+                         arena_str(rq->arena, all.values[2 * i]), .follows_schema = true};
         if (on->name || is_in_keyspace(g.resource, on->keyspace, rq->arena))
             r = drop_grant(q, rq, &g);
     }
@@ -142,7 +149,8 @@ int co_fn grants_drop_resource(cql *q, const request *rq, const resource *on)
 
 int co_fn grant_to_maker(cql *q, const request *rq, const resource *on)
 {
-    const grant g = {user_name(rq->user), resource_name(on, rq->arena), resource_permissions(on)};
+    const grant g = {user_name(rq->user), resource_name(on, rq->arena), resource_permissions(on),
+                     .follows_schema = true};
     unsigned had;
     return rq->user && q->auth->params.permissions ? grant_add(q, rq, &g, &had) : 0;
 }

@@ -67,14 +67,13 @@ static consistency level_before_write(cql *q, env *e)
 }
 
 /* Gives a write a timestamp above all that it overwrites, which a faster clock may have dated. */
-static int co_fn date_write(cql *q, request *rq, query *o)
+static int co_fn date_write(cql *q, request *rq, query *o, consistency cl)
 {
     statement *s;
     int r = statement_new(q, rq, "", o->text, &s);
     if (r < 0)
         return r;
     exec x = {.q = q, .rq = *rq, .query = o, .s = s, .values = o->values, .n_values = o->n_values};
-    const consistency cl = level_before_write(q, rq->env);
     int64_t newest = NO_TIMESTAMP;
     mutations all = {0};
     r = modify_run(s->modify, &x, &all);
@@ -92,8 +91,9 @@ static int co_fn date_write(cql *q, request *rq, query *o)
     return r;
 }
 
-int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values values,
-                     cql_result *ret)
+/* `read`: the level of a SELECT, or of the read that dates a write. */
+static int co_fn query_at(cql *q, const request *rq, const char *text, auth_values values,
+                          consistency read, consistency write, cql_result *ret)
 {
     request own = *rq;
     own.client = NULL;
@@ -101,16 +101,30 @@ int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values va
     own.work = NULL;
     cql_client nobody = {0};
     cql_result unused;
-    const auth_params *p = &q->auth->params;
     const bool reads = *text == 'S';
     query o = {.text = bytes_str(text),
-               .cl = reads ? level_of_read(q, rq->env) : usable_level(q, rq->env, p->write),
+               .cl = reads ? read : write,
                .serial_cl = CL_SERIAL,
                .n_values = values.n,
                .values = values.at,
                .timestamp_us = NO_TIMESTAMP};
-    int r = reads ? 0 : date_write(q, &own, &o);
+    int r = reads ? 0 : date_write(q, &own, &o, read);
     return r < 0 ? r : cql_query(q, &own, &nobody, &o, ret ? ret : &unused);
+}
+
+int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values values,
+                     cql_result *ret)
+{
+    env *e = rq->env;
+    return query_at(q, rq, text, values,
+                    *text == 'S' ? level_of_read(q, e) : level_before_write(q, e),
+                    usable_level(q, e, q->auth->params.write), ret);
+}
+
+int co_fn auth_write_anyway(cql *q, const request *rq, const char *text, auth_values values)
+{
+    const int r = auth_query(q, rq, text, values, NULL);
+    return r == ERR_UNAVAILABLE ? query_at(q, rq, text, values, CL_ONE, CL_ONE, NULL) : r;
 }
 
 /* ---- roles ---- */

@@ -184,6 +184,25 @@ def test_the_network_authorizer(two):
     assert not rows(admin, "SELECT role FROM system_auth.network_permissions WHERE role = 'roles/near'")
 
 
+def test_permissions_follow_the_schema_while_a_replica_is_down():
+    with nodes_in('dc', 'dc') as (first, second):
+        for node in first, second:
+            node.start()
+        with RoleClient(first, 'cassandra', 'cassandra') as admin:
+            admin.create_login('maker')
+            admin.execute('GRANT CREATE ON ALL KEYSPACES TO maker')
+            eventually(lambda: len(nodetool(first, 'getendpoints', 'system_auth', 'roles', 'maker').split()) == 2)
+            eventually(lambda: 'system_auth' not in nodetool(first, 'operations'))
+            assert second.stop() == 0
+            eventually(lambda: 'DN' in nodetool(first, 'status'))
+            with RoleClient(first, 'maker') as maker:
+                maker.execute("CREATE KEYSPACE made WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
+                maker.execute('CREATE TABLE made.t (k int PRIMARY KEY)')
+            assert 'made.t' in str(admin.execute('LIST ALL PERMISSIONS OF maker'))
+            admin.execute('DROP KEYSPACE made')
+            assert 'made' not in str(admin.execute('LIST ALL PERMISSIONS OF maker'))
+
+
 def test_cached_logins_outlive_system_auth(two):
     east, west, _, admin = two
     for name in 'cached', 'changed', 'dropped', 'stranger':
