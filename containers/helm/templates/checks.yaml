@@ -60,7 +60,7 @@
         {{- fail (printf "%s.%s has no effect unless %s.type is LoadBalancer" $section $key $section) }}
       {{- end }}
     {{- end }}
-    {{- if and (dig "enabled" true $service) (eq $service.type "LoadBalancer") (not $service.loadBalancerSourceRanges) }}
+    {{- if and (dig "enabled" true $service) (eq $service.type "LoadBalancer") (not (compact $service.loadBalancerSourceRanges)) }}
       {{- fail (printf "Many clouds make a load balancer public. List the clients' networks in %s.loadBalancerSourceRanges; 0.0.0.0/0 admits all" $section) }}
     {{- end }}
   {{- end }}

@@ -83,6 +83,7 @@ static const struct {
     {"settings/set", "change a setting"},
     {"settings/forget", "forget a kept setting"},
     {"restart", "restart"},
+    {"cluster-secret", "show the secret of the cluster"},
     {"cluster/restart", "restart the cluster"},
     {"cluster/restart/cancel", "cancel the restart of the cluster"},
     {"operations/cancel", "cancel an operation"},

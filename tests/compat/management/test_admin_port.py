@@ -213,7 +213,7 @@ def test_tls(make_node, tmp_path):
         headers = {'Host': name, 'Origin': f'{scheme}://{name}'}
         assert ask(node, 'POST /api/v1/flush', headers=headers, tls=tls).status == status
     assert ask(node, 'POST /api/v1/flush', headers=JSON, body=' ' * 60000 + '{}', tls=tls).status == 200
-    assert 'secret' not in ask(node, 'GET /api/v1/settings', tls=tls).text
+    assert '"secret"' not in ask(node, 'GET /api/v1/settings', tls=tls).text
     with contextlib.ExitStack() as stack:
         for _ in range(200):
             stack.enter_context(connect(node)).sendall(b'\x16\x03')

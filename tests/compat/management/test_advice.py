@@ -84,7 +84,7 @@ def test_the_history_describes_requests_in_words(make_node):
         'restore a backup (table=ks.t, at=2026-03-31T11:55:00Z, mode=merge)')]
     recorded = {e['path'].removeprefix('/api/v1/') for e in get(node, 'reference')['endpoints']
                 if e['permission'] not in ('PUBLIC', 'MONITOR', 'READ', 'READ_DATA')}
-    assert set(re.findall(r'\{"([\w/]+)", "[^"]+"\}', (ROOT / 'server/admin/monitor/request_words.c').read_text())) == recorded
+    assert set(re.findall(r'\{"([\w/-]+)", "[^"]+"\}', (ROOT / 'server/admin/monitor/request_words.c').read_text())) == recorded
 
 
 # ---- disks ----

@@ -231,7 +231,7 @@ def test_another_machine_must_reach_the_native_port(machines, rpc_address, statu
                    'c.request("POST", "/api/v1/cql?statement=USE+system"); print(c.getresponse().status)')
         return int(subprocess.run([*machine, sys.executable, '-c', program], capture_output=True, check=True).stdout)
 
-    node = Node(require_program(), config='admin_address: 192.0.2.1\nadmin_login: never\n',
+    node = Node(require_program(), config='admin_address: 192.0.2.1\nadmin_login: never\nauthenticator: AllowAllAuthenticator\n',
                 properties=[f'-Dcassandra.settings.rpc_address={rpc_address}'])
     command = node.command()
     node.command = lambda: machines.here + command

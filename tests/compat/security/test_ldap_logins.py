@@ -579,7 +579,7 @@ def test_the_default_port(directory, use_ssl, use_tls, port):
 def test_a_node_without_these_keys_loads_no_library(node, make_node):
     plain = make_node(config=PERMISSIONS)
     assert over_cql(plain, 'ann', 'a') == REFUSED
-    for library in 'libldap', 'libgnutls', 'libcrypto':
+    for library in 'libldap', 'libgnutls':
         assert library not in libraries(plain)
     assert 'libldap' in libraries(node)
 

@@ -29,6 +29,7 @@ STARTUP = wire.frame(wire.STARTUP, wire.HELLO)
 SIGNATURE = b'\r\n\r\n\0\r\nQUIT\n'
 KEYS = 'native_transport_port_proxy_protocol', 'rpc_port_proxy_protocol', 'native_transport_port_ssl_proxy_protocol'
 NETWORKS = "proxy_protocol_trusted_networks: ['2001:db8::/32', 127.0.0.8/31, 127.0.0.12]\n"
+OPEN = 'authenticator: AllowAllAuthenticator\n'
 
 
 def v1(ip, port=4000):
@@ -45,9 +46,9 @@ def v2(ip, port=4000, extensions=b''):
 
 
 @contextlib.contextmanager
-def proxied_node(config='', n_ports=2):
+def proxied_node(config='', n_ports=2, access=OPEN):
     ports = free_ports(n_ports)
-    node = Node(require_program(), config=''.join(f'{key}: {port}\n' for key, port in zip(KEYS, ports)) + NETWORKS + config)
+    node = Node(require_program(), config=''.join(f'{key}: {port}\n' for key, port in zip(KEYS, ports)) + NETWORKS + access + config)
     node.proxy_cql, node.proxy_thrift, node.proxy_tls = (*ports, None)[:3]
     try:
         yield node.start()
@@ -140,7 +141,7 @@ def test_cidr_rules_and_the_audit_log_use_the_client(tmp_path):
     config = CONFIG + audit_files.ENABLED + ('initial_superuser_password: a\nauth_bcrypt_cost: 4\ncidr_authorizer:\n'
                                              '  class_name: CassandraCIDRAuthorizer\n'
                                              '  parameters: {cidr_authorizer_mode: ENFORCE}\n')
-    with proxied_node(config) as node:
+    with proxied_node(config, access='') as node:
         assert nodetool(node, 'updatecidrgroup', 'office', '192.0.2.0/28', '2001:db8::/64', '127.0.0.1/32').returncode == 0
         with RoleClient(node, 'cassandra') as admin:
             admin.execute("CREATE ROLE shop WITH LOGIN = true AND PASSWORD = 'a' AND ACCESS FROM CIDRS {'office'}")
@@ -162,7 +163,7 @@ def test_a_driver_reaches_every_node_through_the_balancer_of_the_manual(tmp_path
     defaults, listen = re.search(r'(?s)```\n(defaults.*?)(listen .*?)```',
                                  (ROOT / 'docs/operate/load-balancers.md').read_text()).groups()
     port, = free_ports(1)
-    ring = Ring(2, f'{KEYS[0]}: {port}\nproxy_protocol_trusted_networks: [127.0.0.0/24]\n')
+    ring = Ring(2, f'{KEYS[0]}: {port}\nproxy_protocol_trusted_networks: [127.0.0.0/24]\n' + OPEN)
     config, native_port = defaults, ring.nodes[0].native_port
     for i, n in enumerate(ring.nodes, 1):
         n.properties.append(f'-Dcassandra.settings.broadcast_rpc_address=127.0.1.{i}')
@@ -195,6 +196,11 @@ def test_what_a_header_names(node, header, client):
     with dial(node, header + STARTUP) as c:
         assert c.answer()[0] == wire.READY
         assert (client or own_address(c)) in seen(node)
+
+
+def test_a_node_without_an_authenticator_refuses_the_balancers_clients():
+    with proxied_node(access='') as node, dial(node, v1('192.0.2.10') + STARTUP) as c:
+        assert 'AllowAllAuthenticator' in str(c.answer())
 
 
 @pytest.mark.parametrize('header', [v1('192.0.2.10'), v2('192.0.2.10', extensions=b'\4\0\1x')], ids=['v1', 'v2'])
