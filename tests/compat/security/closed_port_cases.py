@@ -82,7 +82,8 @@ def test_passwords_protect_the_storage_port(make):
 
 
 def test_a_certificate_replaces_the_secret(make, tmp_path):
-    subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-subj', '/CN=node',
+    subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes',
+                    '-subj', '/CN=node',
                     '-keyout', 'key.pem', '-out', 'ca.pem'], cwd=tmp_path, check=True, capture_output=True)
     (tmp_path / 'node.pem').write_text((tmp_path / 'key.pem').read_text() + (tmp_path / 'ca.pem').read_text())
     tls = f'server_encryption_options: {{internode_encryption: all, keystore: {tmp_path}/node.pem, truststore: {tmp_path}/ca.pem, '

@@ -56,7 +56,8 @@ def replace(node, path, nodes, cluster):
 def test_a_ring_with_passwords_closes_by_itself_and_can_go_back(make):
     nodes = [make(host, CONFIG, program(PREVIOUS)).start() for host in (HERE, THERE, '10.77.0.3')]
     eventually(lambda: is_whole(nodes))
-    with Cluster([HERE], auth_provider=PlainTextAuthProvider('cassandra', 'cassandra'), protocol_version=4, **clients.PATIENT) as cluster:
+    with Cluster([HERE], auth_provider=PlainTextAuthProvider('cassandra', 'cassandra'), protocol_version=4,
+                 **clients.PATIENT) as cluster:
         session = cluster.connect()
         session.execute(f'CREATE KEYSPACE ks WITH replication = {REPLICATION}')
         session.execute('CREATE TABLE ks.t (k int PRIMARY KEY)')
