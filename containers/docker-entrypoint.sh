@@ -100,13 +100,10 @@ keep_closed() {
     esac
 }
 
-# The default password works from outside the container only if the file names it. It then is the
-# cluster's secret too, so it is not named for a volume of an earlier image.
+# The default password works from outside the container only if the file names it.
 write_logins() {
-    local marker=$data/.default-password
     keep_closed
-    [[ -e $data/data/MANIFEST || ! -w $data ]] || : >"$marker"
-    if [[ -e $marker ]] && ! grep -Eq '^initial_superuser_password *: *[^ #]' "$conf/cassandra.yaml"; then
+    if ! grep -Eq '^initial_superuser_password *: *[^ #]' "$conf/cassandra.yaml"; then
         set_key initial_superuser_password cassandra
     fi
     set_key initial_superuser_password "${CASSANDRA_PASSWORD:-}"

@@ -23,7 +23,6 @@ struct cluster_secret {
     node *node;
     const key_engine *engine;
     secret_list list;
-    secret_key well_known; /* of the default password, if the configuration names that */
     trust_mode mode;
     bool is_started;
     bool is_stored;   /* the file has `list` */
@@ -43,25 +42,6 @@ static bool has_own_secret(const node *n)
 static bool wants_secret(const node *n)
 {
     return has_own_secret(n) && !n->config->admits_any_peer;
-}
-
-/* The image names the default password, so that it works from outside the container. */
-static int co_fn derive_well_known(cluster_secret *s, err_info *err)
-{
-    const config *c = s->node->config;
-    const char *text = c->cluster_secret ? c->cluster_secret : c->initial_superuser_password;
-    secret_list known = {0};
-    if (!wants_secret(s->node) || !text || strcmp(text, "cassandra") != 0 ||
-        address_is_loopback(c->listen_address))
-        return 0;
-    const int r = secret_list_derive(s->node, s->engine, text, RANK_PASSWORD, &known, err);
-    s->well_known = known.at[0];
-    return r;
-}
-
-static bool is_well_known(const cluster_secret *s)
-{
-    return s->list.n && memcmp(&s->list.at[0], &s->well_known, sizeof s->well_known) == 0;
 }
 
 static local_trust local_trust_of(const config *c)
@@ -356,7 +336,8 @@ static int co_fn load_record(cluster_secret *s, bool *ret_is_upgrade, err_info *
     return r == 0 && *ret_is_upgrade ? record(s, false, err) : r;
 }
 
-/* The first password of an upgraded cluster may have been retired long ago, and be widely known. */
+/* A widely known password gives no secret: the default, which the image names, or the first one of
+ * an upgraded cluster, which may have been retired long ago. */
 static int co_fn configure_list(cluster_secret *s, bool is_upgrade, err_info *err)
 {
     node *n = s->node;
@@ -366,7 +347,7 @@ static int co_fn configure_list(cluster_secret *s, bool is_upgrade, err_info *er
         return secret_list_derive(n, s->engine, named, RANK_FIXED, &s->list, err);
     if (s->list.n || !node_requires_login(n))
         return 0;
-    if (password && !is_upgrade)
+    if (password && !is_upgrade && strcmp(password, "cassandra") != 0)
         return secret_list_derive(n, s->engine, password, RANK_PASSWORD, &s->list, err);
     secret_list_make_up(n->home, &s->list);
     return 0;
@@ -395,8 +376,6 @@ int co_fn secret_load(cluster_secret *s, err_info *err)
         r = load_record(s, &is_upgrade, err);
     if (r == 0)
         r = configure_list(s, is_upgrade, err);
-    if (r == 0)
-        r = derive_well_known(s, err);
     if (r < 0)
         return r;
     s->is_stored = memcmp(&stored, &s->list, sizeof stored) == 0;
@@ -430,9 +409,6 @@ void co_fn secret_start(cluster_secret *s)
         log_warn(s->node->home->log,
                  "The storage port admits any node until all members run Ilion %s with passwords",
                  release_version_text(RELEASE_0_9));
-    if (is_well_known(s))
-        log_warn(s->node->home->log, "The cluster's secret is the well-known default password, so "
-                                     "any node can join. Set cluster_secret on all nodes");
     if (has_work(s))
         background_spawn(&s->node->cluster_tasks, run_rounds, s);
 }
@@ -461,8 +437,6 @@ secret_gap secret_find_gap(const node *n, const char **ret_member)
     *ret_member = s->awaited;
     if (!wants_secret(n))
         return has_own_secret(n) ? SECRET_NOT_REQUIRED : SECRET_NO_GAP;
-    if (is_well_known(s))
-        return SECRET_WELL_KNOWN;
     if (!*s->awaited)
         return SECRET_NO_GAP;
     return s->mode == TRUST_ALL_FOR_NOW ? SECRET_AWAITED

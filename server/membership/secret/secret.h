@@ -34,7 +34,6 @@ int secret_text(const node *n, arena *a, const char **ret, err_info *err);
 typedef enum secret_gap {
     SECRET_NO_GAP,
     SECRET_NOT_REQUIRED, /* despite passwords, because of internode_authenticator */
-    SECRET_WELL_KNOWN,   /* it is the default password */
     SECRET_AWAITED,      /* the node admits everyone until all members have the secret */
     SECRET_CHANGING      /* it still accepts a former secret */
 } secret_gap;

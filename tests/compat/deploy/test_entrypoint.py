@@ -144,12 +144,6 @@ def test_a_file_of_the_user_keeps_its_logins_unless_a_variable_replaces_them(run
     assert logins(done) == ('PasswordAuthenticator', None, 'cassandra') and done.conf['b'] == {'c': 1}
 
 
-def test_an_upgraded_ring_does_not_get_the_default_password_as_its_secret(run, tmp_path):
-    (tmp_path / 'data/data').mkdir()
-    (tmp_path / 'data/data/MANIFEST').touch()
-    assert logins(run(AUTHENTICATOR='PasswordAuthenticator'))[2] is None
-
-
 @pytest.mark.parametrize('is_own, variables, rpc_address', [
     (False, {}, '0.0.0.0'), (True, {'CLUSTER_NAME': 'x'}, '0.0.0.0'), (True, {}, None),
     (True, {'AUTHENTICATOR': 'PasswordAuthenticator'}, '127.0.0.1')])

@@ -22,7 +22,7 @@ typedef struct small_ring {
 /* A configuration of small_ring_run that begins with this makes its clients log in. */
 #define SMALL_RING_LOGINS                                                                          \
     "authenticator: PasswordAuthenticator\nauth_bcrypt_cost: 4\n"                                  \
-    "initial_superuser_password: cassandra\n"
+    "initial_superuser_password: cassandra\ncluster_secret: simulated\n"
 
 /* Runs a test on a new ring. config: more lines of cassandra.yaml, or NULL. */
 void small_ring_run(const char *config, void co_fn (*test)(small_ring *r));

@@ -183,9 +183,6 @@ static void find_open_storage_port(const findings *f)
     if (gap == SECRET_NOT_REQUIRED) {
         words.evidence = "cassandra.yaml names AllowAllInternodeAuthenticator.";
         words.advice = "Remove internode_authenticator from every node, and restart them.";
-    } else if (gap == SECRET_WELL_KNOWN) {
-        words.evidence = "The cluster's secret is the well-known default password.";
-        words.advice = "Set the same cluster_secret on every node, and restart one at a time.";
     } else if (gap == SECRET_CHANGING) {
         words.level = LEVEL_NOTICE;
         words.text = "The cluster's former secret is still accepted.";

@@ -135,10 +135,18 @@ static void co_fn a_member_that_is_down_is_awaited(small_ring *r)
     check(strcmp(common_secret(r), FIRST) == 0);
 }
 
+static void co_fn the_default_password_gives_no_secret(small_ring *r)
+{
+    for (unsigned i = 0; i <= NEWCOMER; i++)
+        r->members[i].config->initial_superuser_password = "cassandra";
+    configure(r, 0, PASSWORDS, NULL);
+    small_ring_start(r, 0);
+    check_refused(r, PASSWORDS, NULL);
+}
+
 static void co_fn the_secret_changes_one_node_at_a_time(small_ring *r)
 {
-    start_members(r, PASSWORDS, "cassandra");
-    check(gap_of(r, 0) == SECRET_WELL_KNOWN);
+    start_members(r, PASSWORDS, FIRST);
     restart(r, 0, PASSWORDS, "a typing mistake");
     for (unsigned i = 0; i < MEMBERS; i++) {
         check_whole(r, MEMBERS);
@@ -147,7 +155,7 @@ static void co_fn the_secret_changes_one_node_at_a_time(small_ring *r)
     }
     check_whole(r, MEMBERS);
     check(strcmp(common_secret(r), SECOND) == 0);
-    check_refused(r, PASSWORDS, "cassandra");
+    check_refused(r, PASSWORDS, FIRST);
     check_admitted(r, PASSWORDS, SECOND);
 }
 
@@ -200,6 +208,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         STORY(run, the_first_password_gives_the_secret),
+        STORY(run, the_default_password_gives_no_secret),
         STORY(run_seeds, turning_passwords_on_closes_the_ring),
         STORY(run, a_member_that_is_down_is_awaited),
         STORY(run, the_secret_changes_one_node_at_a_time),
