@@ -42,8 +42,11 @@ static void co_fn lose_one_of_a_quorum(small_ring *r)
 {
     moving_create(r, MEMBERS);
     sim_member_crash(&r->members[2], SIM_KILL);
+    sim_disk *before = sim_node_copy_disk(r->members[1].host);
     moving_insert(r, CL_QUORUM);
     sim_member_crash(&r->members[1], SIM_LOSE_UNSYNCED);
+    sim_node_restore_disk(r->members[1].host, before); /* the failure may have spared all writes */
+    sim_disk_free(before);
     sim_member_crash(&r->members[0], SIM_KILL);
     small_ring_start(r, 2);
     small_ring_start(r, 1);
