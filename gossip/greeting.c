@@ -201,21 +201,18 @@ static int co_fn challenge(incoming *c, const trust *t, transcript *x, int64_t d
 }
 
 /* Turns the welcome into a refusal unless this node trusts the peer. */
-static int co_fn judge_trust(incoming *c, transcript *x, bool can_prove, int64_t deadline,
-                             internode_answer *a, err_info *why)
+static void co_fn judge_trust(incoming *c, const trust *t, const char *peer, internode_answer *a,
+                              err_info *why)
 {
-    messaging *m = c->lane->m;
-    const trust t = messaging_trust(m);
-    const int r = can_prove && t.n_secrets ? challenge(c, &t, x, deadline, a) : 0;
-    if (r < 0 || t.mode == TRUST_ALL)
-        return r;
-    a->is_open_for_now = t.mode == TRUST_ALL_FOR_NOW;
-    c->needs_no_secret = trust_needs_no_secret(&t, c->channel.stream, m->tls.certifies);
+    const messaging *m = c->lane->m;
+    if (t->mode == TRUST_ALL)
+        return;
+    a->is_open_for_now = t->mode == TRUST_ALL_FOR_NOW;
+    c->needs_no_secret = trust_needs_no_secret(t, c->channel.stream, m->tls.certifies);
     if (!a->is_open_for_now && !a->proofs.n && !c->needs_no_secret) {
-        trust_refuse(&t, m->broadcast_address, x->connecting.address, why);
+        trust_refuse(t, m->broadcast_address, peer, why);
         a->verdict = VERDICT_UNTRUSTED;
     }
-    return 0;
 }
 
 /* Consumes a hello of `size` bytes, and answers it. ERR_REFUSED: the answer is a refusal. */
@@ -234,10 +231,13 @@ static int co_fn answer_hello(incoming *c, const internode_hello *h, size_t size
     if (h->nonce.n)
         memcpy(x.connecting.nonce, h->nonce.p, INTERNODE_NONCE);
     stream_consume(c->channel.stream, size);
-    const int r =
-        a.verdict == VERDICT_WELCOME ? judge_trust(c, &x, h->nonce.n, deadline, &a, &why) : 0;
-    if (r < 0)
-        return r;
+    if (a.verdict == VERDICT_WELCOME) {
+        const trust t = messaging_trust(c->lane->m);
+        const int r = h->nonce.n && t.n_secrets ? challenge(c, &t, &x, deadline, &a) : 0;
+        if (r < 0)
+            return r;
+        judge_trust(c, &t, x.connecting.address, &a, &why);
+    }
     a.reason = bytes_str(why.text);
     a.is_compressed = a.verdict == VERDICT_WELCOME && wants_compression(m, h);
     a.host = c->lane->host;

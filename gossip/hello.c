@@ -91,10 +91,10 @@ static void put_hello(peer_link *p, bytes nonce)
     internode_put_hello(stream_output(p->channel.stream), &hello);
 }
 
-/* Replaces the challenge in *a by the final answer. The proofs name the address that this node has
+/* Sends the proofs for a challenge. The proofs name the address that this node has
  * called, so that its owner cannot pass them on to another node. */
-static int co_fn meet_challenge(peer_link *p, const trust *t, transcript *x, int64_t deadline,
-                                internode_answer *a, err_info *err)
+static int meet_challenge(peer_link *p, const trust *t, transcript *x, const internode_answer *a,
+                          err_info *err)
 {
     internode_proofs proofs = {.n = t->n_secrets};
     const int r = judge_answer(p, a, VERDICT_CHALLENGE, err);
@@ -106,7 +106,7 @@ static int co_fn meet_challenge(peer_link *p, const trust *t, transcript *x, int
     for (unsigned i = 0; i < proofs.n; i++)
         proofs.at[i] = trust_prove(t, i, x, SIDE_CONNECTING);
     internode_put_proofs(stream_output(p->channel.stream), &proofs);
-    return read_answer(p, deadline, a, err);
+    return 0;
 }
 
 /* Whether this node accepts the node that has welcomed it. */
@@ -129,8 +129,11 @@ static int co_fn handshake(peer_link *p, int64_t deadline, err_info *err)
     env_secret(p->lane->env, x.connecting.nonce, nonce_bytes);
     put_hello(p, bytes_of(x.connecting.nonce, nonce_bytes));
     int r = read_answer(p, deadline, &a, err);
-    if (r == 0 && a.verdict == VERDICT_CHALLENGE && t.n_secrets)
-        r = meet_challenge(p, &t, &x, deadline, &a, err);
+    if (r == 0 && a.verdict == VERDICT_CHALLENGE && t.n_secrets) {
+        r = meet_challenge(p, &t, &x, &a, err);
+        if (r == 0)
+            r = read_answer(p, deadline, &a, err);
+    }
     if (r < 0)
         return r;
     p->generation = a.generation;

@@ -91,9 +91,18 @@ static int co_fn date_write(cql *q, request *rq, query *o, consistency cl)
     return r;
 }
 
-/* `read`: the level of a SELECT, or of the read that dates a write. */
-static int co_fn query_at(cql *q, const request *rq, const char *text, auth_values values,
-                          consistency read, consistency write, cql_result *ret)
+static query query_of(const char *text, auth_values values, consistency cl)
+{
+    return (query){.text = bytes_str(text),
+                   .cl = cl,
+                   .serial_cl = CL_SERIAL,
+                   .n_values = values.n,
+                   .values = values.at,
+                   .timestamp_us = NO_TIMESTAMP};
+}
+
+/* `dating`: the level of the read before a write. */
+static int co_fn run_query(cql *q, const request *rq, query o, consistency dating, cql_result *ret)
 {
     request own = *rq;
     own.client = NULL;
@@ -101,14 +110,7 @@ static int co_fn query_at(cql *q, const request *rq, const char *text, auth_valu
     own.work = NULL;
     cql_client nobody = {0};
     cql_result unused;
-    const bool reads = *text == 'S';
-    query o = {.text = bytes_str(text),
-               .cl = reads ? read : write,
-               .serial_cl = CL_SERIAL,
-               .n_values = values.n,
-               .values = values.at,
-               .timestamp_us = NO_TIMESTAMP};
-    int r = reads ? 0 : date_write(q, &own, &o, read);
+    int r = *o.text.p == 'S' ? 0 : date_write(q, &own, &o, dating);
     return r < 0 ? r : cql_query(q, &own, &nobody, &o, ret ? ret : &unused);
 }
 
@@ -116,15 +118,16 @@ int co_fn auth_query(cql *q, const request *rq, const char *text, auth_values va
                      cql_result *ret)
 {
     env *e = rq->env;
-    return query_at(q, rq, text, values,
-                    *text == 'S' ? level_of_read(q, e) : level_before_write(q, e),
-                    usable_level(q, e, q->auth->params.write), ret);
+    const consistency cl =
+        *text == 'S' ? level_of_read(q, e) : usable_level(q, e, q->auth->params.write);
+    return run_query(q, rq, query_of(text, values, cl), level_before_write(q, e), ret);
 }
 
 int co_fn auth_write_anyway(cql *q, const request *rq, const char *text, auth_values values)
 {
     const int r = auth_query(q, rq, text, values, NULL);
-    return r == ERR_UNAVAILABLE ? query_at(q, rq, text, values, CL_ONE, CL_ONE, NULL) : r;
+    return r == ERR_UNAVAILABLE ? run_query(q, rq, query_of(text, values, CL_ONE), CL_ONE, NULL)
+                                : r;
 }
 
 /* ---- roles ---- */

@@ -48,7 +48,8 @@ def v2(ip, port=4000, extensions=b''):
 @contextlib.contextmanager
 def proxied_node(config='', n_ports=2, access=OPEN):
     ports = free_ports(n_ports)
-    node = Node(require_program(), config=''.join(f'{key}: {port}\n' for key, port in zip(KEYS, ports)) + NETWORKS + access + config)
+    config += ''.join(f'{key}: {port}\n' for key, port in zip(KEYS, ports)) + NETWORKS + access
+    node = Node(require_program(), config=config)
     node.proxy_cql, node.proxy_thrift, node.proxy_tls = (*ports, None)[:3]
     try:
         yield node.start()
