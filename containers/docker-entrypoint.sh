@@ -87,22 +87,34 @@ check_logins() {
         fail "CASSANDRA_CLIENT_ENCRYPTION and CASSANDRA_INTERNODE_ENCRYPTION are not supported. Set up TLS in cassandra.yaml"
 }
 
+has_default_authenticator() {
+    [[ $(grep -A1 '^# A container serves its network' "$conf/cassandra.yaml") == *AllowAll* ]]
+}
+
+# Prints the authenticator that the arguments, the variables or the user's files name, in this order.
+chosen_authenticator() {
+    {
+        printf '%s\n' "$@" "${JVM_EXTRA_OPTS:-}" "${JVM_OPTS:-}" | grep -ho '^[^#]*\.authenticator=[^ ]*' - "$conf"/*.options 2>/dev/null || true
+        echo "${CASSANDRA_AUTHENTICATOR:-}"
+        has_default_authenticator || grep -v '^ *#' "$conf/cassandra.yaml" | grep -A2 '^authenticator *:'
+    } | grep -Eo '(AllowAll|Password|MutualTls\w*)Authenticator' | sed -n 1p || true
+}
+
 # A volume that has had passwords is opened only by a choice, not by the image's default.
 keep_closed() {
     local marker=$data/.passwords
-    case ${CASSANDRA_AUTHENTICATOR:-} in
-    *AllowAll*) rm -f "$marker" ;;
+    case $(chosen_authenticator "$@") in
+    AllowAll*) rm -f "$marker" ;;
     ?*) [[ ! -w $data ]] || : >"$marker" ;;
-    *) if [[ -e $marker && $(grep -A1 '^# A container serves its network' "$conf/cassandra.yaml") == *AllowAll* ]]; then
+    *) if [[ -e $marker && -w $conf/cassandra.yaml ]] && has_default_authenticator; then
         replace "$conf/cassandra.yaml" '^()authenticator *:' 'authenticator:'
-        say "This volume has had passwords, so without CASSANDRA_AUTHENTICATOR the node serves only its own container"
+        say "This volume has had passwords, so without an authenticator the node serves only its own container"
     fi ;;
     esac
 }
 
 # The default password works from outside the container only if the file names it.
 write_logins() {
-    keep_closed
     if ! grep -Eq '^initial_superuser_password *: *[^ #]' "$conf/cassandra.yaml"; then
         set_key initial_superuser_password cassandra
     fi
@@ -207,6 +219,7 @@ configure() {
         copy_configuration
     fi
     keep_earlier_names
+    keep_closed "$@"
     [[ -w $conf/cassandra.yaml ]] || return 0
     write_logins
     [[ ! $is_own ]] || return 0
@@ -224,7 +237,7 @@ if [[ $data == /var/lib/cassandra ]] && grep -q '^[^ ]* /var/lib/ilion[ /]' /pro
     data=/var/lib/ilion
     export ILION_DATA_DIR=$data
 fi
-configure
+configure "$@"
 if [[ ${CASSANDRA_PASSWORD:-} && "$* ${JVM_OPTS:-} ${JVM_EXTRA_OPTS:-}" != *.authenticator=* ]] &&
     grep -q '^authenticator:.*AllowAll' "$conf/cassandra.yaml"; then
     say "CASSANDRA_PASSWORD has no effect without CASSANDRA_AUTHENTICATOR=PasswordAuthenticator. Anyone can connect"

@@ -144,6 +144,23 @@ def test_a_file_of_the_user_keeps_its_logins_unless_a_variable_replaces_them(run
     assert logins(done) == ('PasswordAuthenticator', None, 'cassandra') and done.conf['b'] == {'c': 1}
 
 
+@pytest.mark.parametrize('file, args', [
+    ('authenticator: PasswordAuthenticator\n', ()),
+    ('authenticator:\n  # AllowAllAuthenticator\n  class_name: org.apache.cassandra.auth.PasswordAuthenticator\n', ()),
+    (None, ('-Dcassandra.settings.authenticator=PasswordAuthenticator',))])
+def test_passwords_from_a_file_or_an_argument_keep_the_volume_closed(run, tmp_path, file, args):
+    path = tmp_path / 'conf/cassandra.yaml'
+    original = path.read_text()
+    path.write_text(original if file is None else original[:original.index('# A container serves')] + file
+                    + original.split('authenticator: AllowAllAuthenticator\n', 1)[1])
+    assert run(*args).returncode == 0
+    path.write_text(original)
+    assert run().conf['authenticator'] is None
+    assert run(AUTHENTICATOR='AllowAllAuthenticator').returncode == 0
+    path.write_text(original)
+    assert run().conf['authenticator'] == 'AllowAllAuthenticator'
+
+
 @pytest.mark.parametrize('is_own, variables, rpc_address', [
     (False, {}, '0.0.0.0'), (True, {'CLUSTER_NAME': 'x'}, '0.0.0.0'), (True, {}, None),
     (True, {'AUTHENTICATOR': 'PasswordAuthenticator'}, '127.0.0.1')])
