@@ -53,6 +53,9 @@ def test_a_node_keeps_its_levels_while_their_replica_is_frozen():
         for node in cluster.nodes:
             change_config(node, SOON_SURE, 'phi_convict_threshold: 16\n')
         cluster.start()
+        cluster.execute(f'ALTER KEYSPACE system_auth {REPLICAS(1)}')
+        eventually(lambda: len(cluster.tool('getendpoints', 'system_auth', 'roles', 'a').split()) == 1
+                   and 'system_auth' not in cluster.tool('operations'))
         holder = replica_of(cluster, 'system_auth.ilion_service_levels', 'cluster')
         node, = set(cluster.nodes) - {holder}
         names = (f'role{i}' for i in range(100))
