@@ -91,26 +91,39 @@ has_default_authenticator() {
     [[ $(grep -A1 '^# A container serves its network' "$conf/cassandra.yaml") == *AllowAll* ]]
 }
 
-# Prints the authenticator that the arguments, the variables or the user's files name, in this order.
-chosen_authenticator() {
+# Prints the class that the arguments, the variables or the files name for the key $1, in this order.
+# The value in the image's file is no choice.
+chosen() {
+    local key=$1 name=CASSANDRA_${1^^}
     {
-        printf '%s\n' "$@" "${JVM_EXTRA_OPTS:-}" "${JVM_OPTS:-}" | grep -ho '^[^#]*\.authenticator=[^ ]*' - "$conf"/*.options 2>/dev/null || true
-        echo "${CASSANDRA_AUTHENTICATOR:-}"
-        has_default_authenticator || grep -v '^ *#' "$conf/cassandra.yaml" | grep -A2 '^authenticator *:'
-    } | grep -Eo '(AllowAll|Password|MutualTls\w*)Authenticator' | sed -n 1p || true
+        printf '%s\n' "${@:2}" "${JVM_EXTRA_OPTS:-}" "${JVM_OPTS:-}" | grep -ho "^[^#]*\.$key=[^ ]*" - "$conf"/*.options 2>/dev/null || true
+        echo "${!name:-}"
+        has_default_authenticator || grep -v '^ *#' "$conf/cassandra.yaml" | grep -A2 "^$key *:"
+    } | grep -Eo "(AllowAll|Password|MutualTls\w*|Cassandra)${key^}" | sed -n 1p || true
 }
 
-# A volume that has had passwords is opened only by a choice, not by the image's default.
-keep_closed() {
-    local marker=$data/.passwords
-    case $(chosen_authenticator "$@") in
+# Notes in the volume whether the key $1 protects it. Succeeds if it did, and only the image's
+# default would now end that.
+has_lost() {
+    local marker=$data/.has-$1
+    case $(chosen "$@") in
     AllowAll*) rm -f "$marker" ;;
     ?*) [[ ! -w $data ]] || : >"$marker" ;;
-    *) if [[ -e $marker && -w $conf/cassandra.yaml ]] && has_default_authenticator; then
+    *) [[ -e $marker && -w $conf/cassandra.yaml ]] && has_default_authenticator && return 0 ;;
+    esac
+    return 1
+}
+
+# A volume that has had passwords or permissions loses them only by a choice.
+keep_closed() {
+    if has_lost authorizer "$@" && [[ $(chosen authenticator "$@") == [PM]* ]]; then
+        CASSANDRA_AUTHORIZER=CassandraAuthorizer
+        say "This volume has had permissions, so they stay on. CASSANDRA_AUTHORIZER=AllowAllAuthorizer ends them"
+    fi
+    if has_lost authenticator "$@"; then
         replace "$conf/cassandra.yaml" '^()authenticator *:' 'authenticator:'
         say "This volume has had passwords, so without an authenticator the node serves only its own container"
-    fi ;;
-    esac
+    fi
 }
 
 # The default password works from outside the container only if the file names it.

@@ -161,6 +161,15 @@ def test_passwords_from_a_file_or_an_argument_keep_the_volume_closed(run, tmp_pa
     assert run().conf['authenticator'] == 'AllowAllAuthenticator'
 
 
+def test_permissions_end_only_by_a_choice(run, tmp_path):
+    path = tmp_path / 'conf/cassandra.yaml'
+    original = path.read_text()
+    for given, expected in ('CassandraAuthorizer',) * 2, ('', 'CassandraAuthorizer'), ('AllowAllAuthorizer',) * 2, (
+            '', 'AllowAllAuthorizer'):
+        path.write_text(original)
+        assert logins(run(AUTHENTICATOR='PasswordAuthenticator', AUTHORIZER=given))[1] == expected
+
+
 @pytest.mark.parametrize('is_own, variables, rpc_address', [
     (False, {}, '0.0.0.0'), (True, {'CLUSTER_NAME': 'x'}, '0.0.0.0'), (True, {}, None),
     (True, {'AUTHENTICATOR': 'PasswordAuthenticator'}, '127.0.0.1')])
