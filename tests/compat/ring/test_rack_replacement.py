@@ -86,6 +86,8 @@ def test_a_lost_rack_is_replaced(ring, together):
         session.execute("CREATE KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', 'dc': 3}")
         session.execute('CREATE TABLE ks.t (k int PRIMARY KEY)')
         ring.nodetool(first, 'repair', 'system_auth')  # it waits for the new replication
+        for node in ring.nodes[:6]:  # or the former replicas would keep their rows once the new ones are lost
+            ring.nodetool(node, 'cleanup', 'system_auth')
         for role in ROLES:
             session.execute(f'CREATE ROLE {role}')
         for node in lost:

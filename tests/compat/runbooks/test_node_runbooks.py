@@ -108,7 +108,8 @@ def test_a_majority_is_lost(backups):
         book.run(INTRODUCTION)
         refused = nodetool(survivor, '-u', 'monitor', '-pw', 'a third secret', 'status')
         assert refused.returncode == 1 and refused.stderr.splitlines()[0].endswith(
-            "To get in without them, run nodetool on the node's own machine without a username or a certificate")
+            "To get in without them, run nodetool on the node's own machine without a username or a certificate, "
+            "as root or the node's user")
         book.shows(INTRODUCTION, nodetool(survivor, 'removenode', lost_id).stderr)
         assert '/runbooks/majority-lost.md' in nodetool(survivor, 'diagnose').stdout
         book.names['2027-01-04T09:41:07Z'] = last_point(ring)
