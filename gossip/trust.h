@@ -2,7 +2,7 @@
  *
  * If both have a secret, the accepting node answers the hello with a challenge. The connecting node
  * sends a proof for each secret that it has, and the welcome has the proof of the one that fits. So
- * whoever merely connects gets nothing to guess the secret from. A proof covers a nonce and the
+ * a peer without it gets nothing to guess the secret from. A proof covers a nonce and the
  * address of each side, and which side gives it. It is therefore good for one connection only. The
  * messages that follow are not authenticated; that takes TLS.
  *

@@ -106,7 +106,7 @@ static int check_policy(job *j)
     return 0;
 }
 
-/* Without passwords, whoever runs one node manages the ring, and so does a role whose permission
+/* Without passwords, one node's operator manages the ring, and so does a role whose permission
  * the serving node has checked. With passwords, a standing holds only on its own machine. */
 static peer_standing standing_here(const job *j)
 {
