@@ -5,6 +5,7 @@ import pytest
 
 import console_client
 import wire
+from clients import PATIENT
 from conftest import Node, require_program
 from waiting import eventually
 
@@ -39,7 +40,7 @@ def told_classes(node):
 
 def check_names(node):
     assert told_classes(node) == list(CLASSES.values())
-    with Cluster([node.host], port=node.native_port, protocol_version=4, schema_metadata_enabled=False) as cluster:
+    with Cluster([node.host], port=node.native_port, protocol_version=4, schema_metadata_enabled=False, **PATIENT) as cluster:
         session = cluster.connect()
         function, = session.execute("SELECT * FROM system_schema.functions WHERE keyspace_name = 'ks' AND "
                                     f"function_name = 'step' AND argument_types = ['{PAIR}', 'int']")
@@ -64,7 +65,7 @@ def test_names_in_results_and_in_the_schema(node):
 
 
 def test_a_driver_finds_the_function_that_an_event_names(node):
-    with Cluster([node.host], port=node.native_port, protocol_version=4, schema_metadata_enabled=False) as cluster:
+    with Cluster([node.host], port=node.native_port, protocol_version=4, schema_metadata_enabled=False, **PATIENT) as cluster:
         session = cluster.connect()
         console_client.create_keyspace(node, 'events')
         cluster.schema_metadata_enabled = True

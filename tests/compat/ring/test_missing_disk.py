@@ -5,6 +5,7 @@ import shutil
 
 import pytest
 
+from clients import PATIENT
 from conftest import Node, require_program
 from console_client import get
 from hinted_rings import own_rows, write
@@ -39,7 +40,7 @@ def log_files(node):
 
 @contextlib.contextmanager
 def session_of(node):
-    with Cluster([node.host], port=node.native_port, protocol_version=4) as cluster:
+    with Cluster([node.host], port=node.native_port, protocol_version=4, **PATIENT) as cluster:
         yield cluster.connect()
 
 

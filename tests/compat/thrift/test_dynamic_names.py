@@ -5,6 +5,7 @@ import uuid
 import pytest
 from cassandra.cluster import Cluster
 
+from clients import PATIENT
 from thrift_client import connected, generated
 
 _, t = generated()
@@ -25,7 +26,7 @@ def name(kind, number=1):
 
 @pytest.fixture(scope='module')
 def session(node):
-    with Cluster([node.host], port=node.native_port, schema_metadata_enabled=False) as cluster:
+    with Cluster([node.host], port=node.native_port, schema_metadata_enabled=False, **PATIENT) as cluster:
         s = cluster.connect()
         s.execute(f"CREATE KEYSPACE {KEYSPACE} WITH replication = "
                   "{'class': 'SimpleStrategy', 'replication_factor': 1}")
