@@ -6,11 +6,11 @@
 #pragma weak mallctl
 
 /* Read before main. What is freed goes back to the system within a second, not ten, and at once if
- * it is larger than what requests use: a result of thousands of rows takes blocks of a MiB, and to
- * map them anew for each would cost as much as the rows. And not every thread keeps a share of its
+ * it is larger than what requests use: a value may have 16 MiB, and to map fresh pages for each
+ * request would cost more than its work. And not every thread keeps a share of its
  * own. */
 const char *malloc_conf = "dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
-                          "oversize_threshold:4194304,max_background_threads:1";
+                          "oversize_threshold:33554432,max_background_threads:1";
 
 void allocator_release_in_background(void)
 {

@@ -88,6 +88,17 @@ static void ask_for_all_values(reading *x)
         copy_command(x)->valued = NULL;
 }
 
+/* Changes the read so that the replicas return all cells of their rows, and forgets the answers
+ * that may lack some. Only such rows can be merged or stored. */
+static void ask_for_all_cells(reading *x)
+{
+    if (!x->q->command->columns)
+        return;
+    copy_command(x)->columns = NULL;
+    for (unsigned i = 0; i < x->n_answers; i++)
+        x->answers[i].data = NULL;
+}
+
 static atomic_uint *scans_without_digests(const reading *x)
 {
     return request_stats_scans_without_digests(x->c, x->rq->env, &x->q->command->table);
@@ -149,7 +160,7 @@ static gather *open_gather(reading *x, int64_t deadline)
 {
     gather *g = gather_new(x->c, x->rq, x->q->plan.ring, deadline);
     buf body = {0};
-    read_command_encode(x->q->command, &body);
+    read_command_encode_narrow(x->q->command, &body);
     x->question = gather_keep(g, &body);
     g->retry = true;
     g->cl = x->q->plan.cl;
@@ -492,6 +503,7 @@ static int co_fn reading_reconcile(reading *x, read_result **ret)
 {
     request_stats_count_read_repair(x->c);
     TRACE(x->rq, "Digest mismatch: initiating read repair");
+    ask_for_all_cells(x);
     int r = fetch_and_merge(x, ret);
     if (r < 0 || !repairs(x))
         return r;
@@ -637,6 +649,9 @@ int co_fn read_replicated(coordinator *c, request *rq, const replicated_read *q,
     arena_init(&x->large, ACCOUNT_ALLOWANCE);
     if (q->command->valued && read_has_pending(&q->plan)) /* the result may be written to them */
         ask_for_all_values(x);
+    if (q->command->columns &&
+        (read_has_pending(&q->plan) || ring_find_earlier(q->plan.ring, RELEASE_0_9)))
+        ask_for_all_cells(x);
     x->order = arena_array(rq->arena, uint16_t, q->plan.n);
     x->n_order = plan_read_order(&q->plan, x->order);
     int64_t deadline = coordinator_client_deadline(rq, read_timeout_us(c, q->command));

@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "cql/select/ann.h"
+#include "cql/select/needed_cells.h"
 #include "cql/select/paged_lists.h"
 #include "cql/select/select_row.h"
 #include "cql/statement/transact.h"
@@ -15,7 +16,6 @@
 
 #define INTERNAL_PAGE_ROWS 5000 /* aggregates and filters read at most this much at a time */
 #define SCRIPT_PAGE_ROWS 500    /* the same where users' functions are called */
-#define MANY_COLUMNS 16
 #define INTERNAL_PAGE_BYTES (4u << 20)
 #define PAGE_MAX_BYTES (64u << 20) /* whatever the page size, a page ends early after this */
 
@@ -398,27 +398,6 @@ static bool reads_on(const selection *s)
     return !s->at.finished && !s->at.stopped && !cursor_is_full(&s->at);
 }
 
-/* A collection may have more cells than any table has columns. */
-static bool omits_collection(const select_plan *p)
-{
-    const table *t = p->table;
-    for (const column *c = t->columns; c < t->columns + t->n_columns; c++)
-        if (c->kind == COLUMN_REGULAR && type_is_multicell(c->type) && p->queried &&
-            !column_filter_has(p->queried, c->id))
-            return true;
-    return false;
-}
-
-const column_filter *select_few_columns(const select_plan *p, arena *a)
-{
-    if (!p->plain || (p->table->n_regular < 2 * p->cells.n + MANY_COLUMNS && !omits_collection(p)))
-        return NULL;
-    column_id *ids = arena_array(a, column_id, p->cells.n + 1);
-    for (unsigned i = 0; i < p->cells.n; i++)
-        ids[i] = p->cells.at[i].column->id;
-    return table_column_filter(p->table, ids, p->cells.n, a);
-}
-
 /* Reads of what is in memory do not suspend by themselves, and a statement may ask for many. */
 static int co_fn select_pages(selection *s)
 {
@@ -428,8 +407,8 @@ static int co_fn select_pages(selection *s)
     short_page_rule rule;
     if (get_short_page_rule(s, &rule))
         work->admission.short_pages = &rule;
-    if (!counts_itself(s) && !s->cmd.index.value.p)
-        s->cmd.columns = select_few_columns(s->p, s->x->rq.arena);
+    if (s->p->narrow && !s->x->transaction && !s->cmd.index.value.p)
+        s->cmd.columns = needed_cells_bind(s->p, s->x);
     if (!s->x->transaction)
         s->cmd.valued = s->p->valued;
     while (r == 0 && reads_on(s)) {

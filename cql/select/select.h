@@ -38,6 +38,7 @@ struct select_plan {
     const term *const *columns;
     unsigned n_slots;             /* aggregates */
     bool aggregate;               /* all rows become one */
+    bool first_row_decides;       /* the aggregate needs only the first row of each partition */
     bool grouped;                 /* GROUP BY: rows of a partition that begin with the same ... */
     unsigned order_columns;       /* of sort_rows: by the first so many clustering columns */
     unsigned group_columns;       /* ... values of this many clustering columns become one */
@@ -47,9 +48,9 @@ struct select_plan {
     bool has_thresholds;          /* the tombstone thresholds apply to a client's read */
     const column_filter *queried; /* selected or restricted; NULL: all (tombstone_rules) */
     const column_filter *valued;  /* the columns whose values are needed (read_command.valued) */
+    const column_filter *narrow;  /* the columns that are needed whole; NULL: whole rows are read */
+    unsigned n_elements;
+    const term *const *elements; /* `m[key]` of the columns that `narrow` lacks */
     cell_targets keys, clusterings, cells, statics;
     const read_command *row_command; /* of a read of one row (select_row.h); else NULL */
 };
-
-/* The columns of a statement that selects a few of many; otherwise NULL. */
-const column_filter *select_few_columns(const select_plan *p, arena *a);

@@ -1,5 +1,6 @@
 /* SELECT, analysed. */
 #include "cql/select/ann.h"
+#include "cql/select/needed_cells.h"
 #include "cql/select/select.h"
 #include "cql/select/select_row.h"
 #include "cql/statement/strict.h"
@@ -236,6 +237,31 @@ static int compile_order(compiler *c, const ast_select *ast, select_plan *p)
     return 0;
 }
 
+/* Whether the rows of a partition are read in the order of this column. Equal values must have
+ * equal bytes, so that it does not matter which of them comes first. */
+static bool orders_rows(const restrictions *w, const column *col)
+{
+    bool orders = col->kind == COLUMN_CLUSTERING && type_key_is_exact(col->type);
+    for (int i = 0; orders && i < col->position; i++)
+        orders = is_fixed(w, &w->table->clustering_columns[i]);
+    return orders;
+}
+
+/* The min or the max of such a column is in the first row of a read from the right end. */
+static void plan_extreme(select_plan *p)
+{
+    const restrictions *w = &p->where;
+    const term *t = p->n_columns == 1 && p->aggregate ? p->columns[0] : NULL;
+    if (!t || t->kind != TERM_AGGREGATE || (t->aggregate != AGG_MIN && t->aggregate != AGG_MAX))
+        return;
+    const column *col = t->items[0]->kind == TERM_COLUMN ? t->items[0]->column : NULL;
+    const bool may_be_null = table_is_compact(p->table) || p->table->pivot_of;
+    if (!col || !w->key_complete || w->index || may_be_null || !orders_rows(w, col))
+        return;
+    p->reversed = (t->aggregate == AGG_MAX) != col->desc;
+    p->first_row_decides = true;
+}
+
 static bool is_eq(const restrictions *w, const column *col)
 {
     if (col->kind == COLUMN_PARTITION)
@@ -366,67 +392,6 @@ static void plan_statics(const compiler *c, select_plan *p)
     p->wants_statics |= p->static_alone || (p->one_per_partition && table_has_static(t));
 }
 
-typedef enum column_use { USE_CELLS, USE_VALUES } column_use;
-
-static void mark_columns(const term *s, column_use use, bool *marks)
-{
-    if (use == USE_VALUES && (s->kind == TERM_WRITETIME || s->kind == TERM_MAXWRITETIME) &&
-        s->items[0]->kind == TERM_COLUMN)
-        return;
-    if (s->column)
-        marks[s->column->ordinal] = true;
-    for (unsigned i = 0; i < s->n_items; i++)
-        if (s->items[i])
-            mark_columns(s->items[i], use, marks);
-}
-
-static int cmp_ids(const void *a, const void *b)
-{
-    column_id x = *(const column_id *)a, y = *(const column_id *)b;
-    return (x > y) - (x < y);
-}
-
-/* The regular and static columns whose cells or values the statement uses; NULL: none. */
-static const column_filter *used_columns(const select_plan *p, column_use use, arena *a)
-{
-    const table *t = p->table;
-    bool *marks = arena_array(a, bool, t->n_columns);
-    for (unsigned i = 0; i < p->n_columns; i++)
-        mark_columns(p->columns[i], use, marks);
-    for (unsigned i = 0; i < p->where.n_compared; i++)
-        marks[p->where.compared[i]->columns[0]->ordinal] = true;
-    if (p->where.indexed)
-        marks[p->where.indexed->columns[0]->ordinal] = true;
-    column_id *ids = NULL;
-    uint32_t n = 0;
-    for (const column *c = t->columns; c < t->columns + t->n_columns; c++) {
-        if (!marks[c->ordinal] || (c->kind != COLUMN_REGULAR && c->kind != COLUMN_STATIC))
-            continue;
-        ids = arena_grow(a, ids, n, sizeof *ids);
-        ids[n++] = c->id;
-    }
-    if (!n)
-        return NULL;
-    qsort(ids, n, sizeof *ids, cmp_ids);
-    column_filter *f = arena_new(a, column_filter);
-    *f = (column_filter){n, ids};
-    return f;
-}
-
-/* Returns the columns whose values the read needs, if it can omit large values of another column.
- * Returns NULL otherwise. */
-static const column_filter *valued_columns(const select_plan *p, arena *a)
-{
-    static const column_filter none = {0};
-    const column_filter *used = used_columns(p, USE_VALUES, a);
-    const table *t = p->table;
-    for (const column *c = t->columns; c < t->columns + t->n_columns; c++)
-        if ((c->kind == COLUMN_REGULAR || c->kind == COLUMN_STATIC) &&
-            !type_has_fixed_size(c->type) && !column_filter_has(used, c->id))
-            return used ? used : &none;
-    return NULL;
-}
-
 /* As in Cassandra, the tables of system_views are filtered without ALLOW FILTERING. */
 static int compile_rows(compiler *c, const ast_select *ast, select_plan *p)
 {
@@ -492,9 +457,9 @@ static int compile_selection(compiler *c, const ast_select *ast, statement *s)
     plan_statics(c, p);
     /* Drivers must always be able to read the schema, however many tombstones it has. */
     p->has_thresholds = !p->ann_index && !keyspace_is_local(p->table->keyspace);
-    /* As in Cassandra, a statement that names only key columns asks for all. */
-    p->queried = ast->all || p->table->pivot_of ? NULL : used_columns(p, USE_CELLS, c->rq.arena);
-    p->valued = ast->all || p->table->pivot_of ? NULL : valued_columns(p, c->rq.arena);
+    if (!ast->all && !p->table->pivot_of)
+        needed_cells_plan(p, c->rq.arena);
+    plan_extreme(p);
     if (ast->json) {
         column_spec *json = arena_new(c->rq.arena, column_spec);
         *json = (column_spec){p->table->keyspace, p->table->name, "[json]", type_native(TYPE_TEXT)};

@@ -37,7 +37,7 @@ const read_command *select_row_plan(const select_plan *p, arena *a)
                         .limit = UINT32_MAX,
                         .partition_limit = UINT32_MAX,
                         .counting = coordinator_tombstone_rules(p->table, 0, a),
-                        .columns = select_few_columns(p, a),
+                        .columns = p->narrow,
                         .valued = p->valued};
     c->counting.queried = p->queried;
     return c;

@@ -120,7 +120,7 @@ static int read_limits(selection *s)
         s->at.limit_left = UINT32_MAX;
     if (r == 0)
         r = read_limit(s->x, p->per_partition_limit, &s->at.partition_limit);
-    if (p->one_per_partition)
+    if (p->one_per_partition || (p->first_row_decides && !s->x->masks))
         s->at.partition_limit = 1;
     if (p->sort_rows && s->at.limit_left < s->at.partition_limit) /* each is read in that order */
         s->at.partition_limit = s->at.limit_left;

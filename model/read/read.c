@@ -68,7 +68,7 @@ enum {
     COMMAND_CLAUSES = 16,
     COMMAND_VALUED = 32,
     COMMAND_UNIONS = 64,
-    COMMAND_FLAGS = 127
+    COMMAND_NARROW = 128
 };
 
 static void put_clause(buf *out, const index_clause *q)
@@ -118,7 +118,18 @@ static void put_columns(buf *out, const column_filter *f)
         buf_be32(out, f->ids[i]);
 }
 
-void read_command_encode(const read_command *c, buf *out)
+static void put_cell_filter(buf *out, const column_filter *f)
+{
+    put_columns(out, f);
+    put_columns(out, f->dropped ? f->dropped : &(column_filter){0});
+    buf_vint(out, f->n_elements);
+    for (uint32_t i = 0; i < f->n_elements; i++) {
+        buf_be32(out, f->elements[i].column);
+        buf_vbytes(out, f->elements[i].path);
+    }
+}
+
+static void put_command(buf *out, const read_command *c, const column_filter *columns)
 {
     const bool with_unions = has_unions(&c->index);
     buf_u8(out, c->index.value.p ? READ_VERSION_INDEX : READ_VERSION);
@@ -127,7 +138,7 @@ void read_command_encode(const read_command *c, buf *out)
     buf_u8(out, (c->reversed ? COMMAND_REVERSED : 0) | (c->static_only ? COMMAND_STATIC_ONLY : 0) |
                     (c->with_static ? COMMAND_WITH_STATIC : 0) | (c->only ? COMMAND_RANGES : 0) |
                     (c->index.next ? COMMAND_CLAUSES : 0) | (with_unions ? COMMAND_UNIONS : 0) |
-                    (c->valued ? COMMAND_VALUED : 0));
+                    (c->valued ? COMMAND_VALUED : 0) | (columns ? COMMAND_NARROW : 0));
     buf_nullable(out, c->key);
     buf_nullable(out, c->from);
     buf_nullable(out, c->to);
@@ -149,6 +160,18 @@ void read_command_encode(const read_command *c, buf *out)
         put_range_set(out, c->only);
     if (c->valued)
         put_columns(out, c->valued);
+    if (columns)
+        put_cell_filter(out, columns);
+}
+
+void read_command_encode(const read_command *c, buf *out)
+{
+    put_command(out, c, NULL);
+}
+
+void read_command_encode_narrow(const read_command *c, buf *out)
+{
+    put_command(out, c, c->columns);
 }
 
 static void take_clause(reader *r, index_clause *q)
@@ -220,7 +243,7 @@ static void take_range_set(reader *r, arena *a, read_command *c)
     c->only = only;
 }
 
-static const column_filter *take_columns(reader *r, arena *a)
+static column_filter *take_columns(reader *r, arena *a)
 {
     uint64_t n = take_count(r, 4);
     column_id *ids = arena_array(a, column_id, n);
@@ -230,6 +253,21 @@ static const column_filter *take_columns(reader *r, arena *a)
     }
     column_filter *f = arena_new(a, column_filter);
     *f = (column_filter){(uint32_t)n, ids};
+    return f;
+}
+
+static const column_filter *take_cell_filter(reader *r, arena *a)
+{
+    column_filter *f = take_columns(r, a);
+    f->dropped = take_columns(r, a);
+    f->n_elements = (uint32_t)take_count(r, 5);
+    cell *elements = arena_array(a, cell, f->n_elements);
+    for (uint32_t i = 0; i < f->n_elements && !r->bad; i++) {
+        elements[i].column = rd_be32(r);
+        elements[i].path = rd_vbytes(r);
+        r->bad |= i && cell_order(&elements[i - 1], &elements[i]) > 0;
+    }
+    f->elements = elements;
     return f;
 }
 
@@ -266,8 +304,10 @@ int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e)
         take_range_set(&r, a, &c);
     if (flags & COMMAND_VALUED)
         c.valued = take_columns(&r, a);
-    r.bad |= (flags & ~COMMAND_FLAGS) || (unsigned)c.partitioner > PARTITIONER_BYTE_ORDERED ||
-             c.key.n > PARTITION_KEY_MAX || c.resume_key.n > PARTITION_KEY_MAX;
+    if (flags & COMMAND_NARROW)
+        c.columns = take_cell_filter(&r, a);
+    r.bad |= (unsigned)c.partitioner > PARTITIONER_BYTE_ORDERED || c.key.n > PARTITION_KEY_MAX ||
+             c.resume_key.n > PARTITION_KEY_MAX;
     if (r.bad || rd_left(&r))
         return err_set(e, ERR_CORRUPT, "malformed read command of %zu bytes", encoded.n);
     *ret = c;

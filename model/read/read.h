@@ -77,7 +77,7 @@ typedef struct read_command {
     int64_t now_s;
     uint32_t tombstones_before, live_before; /* read_command_carry_count; not sent */
     tombstone_rules counting;                /* not sent; zero: the coordinator sets it */
-    /* Not sent: rows may lack other columns. Only for an answer that is not compared. NULL: all. */
+    /* Rows may lack other cells (row_decode_columns); NULL: all. See read_command_encode_narrow. */
     const column_filter *columns;
     /* The columns whose large values are needed (model/row/large_values.h); NULL: all columns. */
     const column_filter *valued;
@@ -170,6 +170,8 @@ int64_t read_result_newest(const read_result *r);
 
 /* Serialized for peers. ERR_CORRUPT. */
 void read_command_encode(const read_command *c, buf *out);
+/* With `columns`, which read_command_encode leaves out. The answers must not be merged. */
+void read_command_encode_narrow(const read_command *c, buf *out);
 int read_command_decode(bytes encoded, arena *a, read_command *ret, err_info *e);
 void read_result_encode(const read_result *r, buf *out);
 /* With the number of SSTables that were read. */

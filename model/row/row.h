@@ -152,17 +152,23 @@ bool row_purge(row *r, int64_t now_s, int64_t gc_before_s, int64_t purge_before_
 void row_encode(const row *r, buf *out);
 int row_decode(bytes encoded, arena *a, row *ret, err_info *e);
 
+/* Whether d leaves nothing of the encoded row. False if the row is malformed. */
+bool row_is_covered(bytes encoded, deletion d);
+
 /* The columns that a reader looks at, ascending. */
 typedef struct column_filter {
     uint32_t n;
     const column_id *ids;
     const struct column_filter *dropped; /* the columns that were ever dropped; NULL: none */
+    /* Single elements of other columns, by cell_order. Only their columns and paths are set. */
+    uint32_t n_elements;
+    const cell *elements;
 } column_filter;
 /* Whether a filter, which may be NULL, names the column. */
 bool column_filter_has(const column_filter *f, column_id column);
-/* As row_decode, but it leaves out the live cells of other columns after the first one that keeps
- * the row alive, which a cell of a dropped column does not.
- * Such a row must not be merged, compared or stored. */
+/* As row_decode, but it leaves out the live cells that the filter does not name, after the first
+ * one that keeps the row alive, which a cell of a dropped column does not. Such a row must not be
+ * merged or stored. If the replicas' rows are equal, their merge gives the reader the same. */
 int row_decode_columns(bytes encoded, const column_filter *f, int64_t now_s, arena *a, row *ret,
                        err_info *e);
 /* How many cells and column deletions row_decode would allocate, without allocating. */

@@ -14,6 +14,7 @@
  * anywhere may be merged without further checks.
  */
 #include "base/must.h"
+#include "model/key.h"
 #include "model/row/row_format.h"
 #include "model/row/spelling.h"
 
@@ -387,6 +388,69 @@ static uint64_t skip_cells(reader *r, uint8_t live_head, uint64_t until)
     return n;
 }
 
+/* Passes a length of one or two bytes and what it counts. NULL: there is none such before `end`. */
+static inline const uint8_t *skip_vbytes(const uint8_t *p, const uint8_t *end, bytes *ret)
+{
+    if (end - p < 2)
+        return NULL;
+    size_t n = *p++;
+    if (__builtin_expect(n > 0x7f, 0))
+        n = *p > 0x7f ? SIZE_MAX : (n & 0x7f) | (size_t)*p++ << 7;
+    *ret = bytes_of(p, n);
+    return n <= (size_t)(end - p) ? p + n : NULL;
+}
+
+/* Passes the short, live elements that follow `last` in its column, as far as their paths are below
+ * `until` (null: all) and they have no expiry of their own. Updates last->path, and returns how
+ * many it has passed. */
+__attribute__((noinline)) static uint64_t skip_elements(reader *r, bool base_is_live, bytes until,
+                                                        cell *last)
+{
+    const uint8_t either = HEAD_TIMESTAMP | HEAD_EMPTY | (base_is_live ? CELL_EXPIRING : 0);
+    const uint64_t until_head = until.p ? key_head(until, 0) : UINT64_MAX;
+    const uint8_t *at = r->p, *end = r->end;
+    bytes passed = last->path, path, value;
+    uint64_t n = 0;
+    for (; at < end && (*at & ~either) == (HEAD_SAME_COLUMN | HEAD_PATH); n++) {
+        const uint8_t *p = at + 1;
+        while (*at & HEAD_TIMESTAMP && p<end && * p++> 0x7f)
+            ;
+        p = skip_vbytes(p, end, &path);
+        if (p && !(*at & HEAD_EMPTY))
+            p = skip_vbytes(p, end, &value);
+        if (!p || (until.p && key_head(path, 0) >= until_head && bytes_cmp(path, until) >= 0))
+            break;
+        passed = path;
+        at = p;
+    }
+    last->path = passed;
+    r->p = at;
+    return n;
+}
+
+/* The columns and elements of a filter that a walk over a row's cells has not passed yet. */
+typedef struct wanted_cells {
+    const column_id *column, *columns_end;
+    const cell *element, *elements_end;
+} wanted_cells;
+
+static bool is_wanted(wanted_cells *w, const cell *c)
+{
+    while (w->column < w->columns_end && *w->column < c->column)
+        w->column++;
+    while (w->element < w->elements_end && cell_order(w->element, c) < 0)
+        w->element++;
+    return (w->column < w->columns_end && *w->column == c->column) ||
+           (w->element < w->elements_end && cell_order(w->element, c) == 0);
+}
+
+/* The path of the next wanted element of a column; null if there is none. */
+static bytes next_wanted_path(const wanted_cells *w, column_id column)
+{
+    return w->element < w->elements_end && w->element->column == column ? w->element->path
+                                                                        : BYTES_NULL;
+}
+
 bool column_filter_has(const column_filter *f, column_id column)
 {
     for (uint32_t i = 0; f && i < f->n && f->ids[i] <= column; i++)
@@ -401,31 +465,50 @@ int row_decode_columns(bytes encoded, const column_filter *f, int64_t now_s, are
     reader r = reader_of(encoded);
     row_head h;
     take_front(&r, &h, a, ret);
-    bool all_live = h.flags & ROW_UNIFORM && (!(h.flags & ROW_EXPIRING) || now_s < h.base.expiry_s);
+    const bool base_is_live = h.flags & ROW_EXPIRING && now_s < h.base.expiry_s;
+    const bool all_live = h.flags & ROW_UNIFORM && (!(h.flags & ROW_EXPIRING) || base_is_live);
     bool alive = false;
     uint64_t n = h.flags & ROW_CELLS ? rd_vint(&r) : 0;
-    const column_id *next = f->ids, *end = f->ids + f->n;
+    wanted_cells w = {f->ids, f->ids + f->n, f->elements, f->elements + f->n_elements};
     cell c = {0}, before = {0}, left_out = {0};
     for (uint64_t i = 0; i < n && !r.bad; i++, before = c) {
         take_cell(&r, &h, i ? &before : NULL, &c);
         if (r.bad)
             break;
-        while (next < end && *next < c.column)
-            next++;
+        const bool wanted = is_wanted(&w, &c);
         bool plain = c.column != COLUMN_RAW_CLUSTERING && cell_is_live(&c, now_s);
-        if (plain && alive && (next == end || *next != c.column)) {
+        if (plain && alive && !wanted) {
             left_out = c;
+            if (c.path.p)
+                i += skip_elements(&r, base_is_live, next_wanted_path(&w, c.column), &left_out);
         } else if (!cell_spells(&c, &left_out)) {
             ret->cells = arena_grow(a, ret->cells, ret->n_cells, sizeof c);
             ret->cells[ret->n_cells++] = c;
         }
         alive = alive || (plain && !column_filter_has(f->dropped, c.column));
-        if (alive && all_live && next == end)
+        if (alive && all_live && w.column == w.columns_end)
             return 0;
         if (alive && all_live)
-            i += skip_cells(&r, row_uniform_head(&h), *next);
+            i += skip_cells(&r, row_uniform_head(&h), *w.column);
     }
     return r.bad || rd_left(&r) ? malformed(encoded, e) : 0;
+}
+
+bool row_is_covered(bytes encoded, deletion d)
+{
+    reader r = reader_of(encoded);
+    row_head h;
+    row_head_decode(&r, &h);
+    if (h.flags & ROW_UNIFORM)
+        return !r.bad && deletion_covers(d, h.base.timestamp);
+    arena scratch;
+    row x;
+    arena_init(&scratch, 512);
+    const bool decoded = row_decode(encoded, &scratch, &x, NULL) == 0;
+    if (decoded)
+        row_apply_deletion(&x, d);
+    arena_done(&scratch);
+    return decoded && row_is_empty(&x);
 }
 
 size_t row_count_items(bytes encoded)

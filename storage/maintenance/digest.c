@@ -235,13 +235,15 @@ static void divide_to_end(digesting *x)
 
 /* ---- the walk ---- */
 
-static int take_row(digesting *x, uint8_t part, bytes rest)
+static int co_fn take_row(digesting *x, uint8_t part, bytes rest)
 {
     deletion d = x->deletion;
     bytes left;
     if (part == PART_ROW && x->n_ranges)
         d = deletion_max(d, ranges_at(x->ranges, x->n_ranges, rest));
-    int r = row_settle_encoded(x->scan.value, d, &x->tree->time, &(settle_room){&x->room, &x->row},
+    int r = scan_load_value(&x->scan, x->err);
+    if (r == 0)
+        r = row_settle_encoded(x->scan.value, d, &x->tree->time, &(settle_room){&x->room, &x->row},
                                &left, x->err);
     if (r == 0 && left.p)
         block_add(x, part, rest, left);
@@ -249,7 +251,7 @@ static int take_row(digesting *x, uint8_t part, bytes rest)
     return r;
 }
 
-static int take_entry(digesting *x)
+static int co_fn take_entry(digesting *x)
 {
     bytes key = x->scan.key;
     if (!in_partition(x, key)) {
@@ -378,6 +380,7 @@ static void digesting_init(digesting *x, const table_version *v, bytes to)
     arena_init(&x->partition_room, 4096);
     arena_init(&x->room, 4096);
     scan_init_background(&x->scan, x->partitioner, x->arena, SCAN_RANGES);
+    x->scan.defers_values = true;
     for (unsigned i = 0; i < v->n_memtables; i++)
         scan_add_memtable(&x->scan, v->memtables[i]);
     for (unsigned i = 0; i < v->n_sstables; i++) {

@@ -31,12 +31,16 @@ static void put_entry(entry_run *x, bytes key, bytes value)
 
 int co_fn entry_run_add(entry_run *x, scan *s, key_range k, err_info *err)
 {
+    s->defers_values = true;
     int r = scan_seek(s, k.from, false, err);
     while (r == 0 && s->valid && (!k.to.p || bytes_cmp(s->key, k.to) < 0)) {
         if (x->out->n >= x->max_bytes && x->last.n) {
             x->full = true;
             return 0;
         }
+        r = scan_load_value(s, err);
+        if (r < 0)
+            return r;
         put_entry(x, s->key, s->value);
         r = scan_next(s, err);
     }

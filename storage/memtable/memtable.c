@@ -139,14 +139,24 @@ static uint8_t part_flag(uint8_t part)
                                  : 0;
 }
 
-static int put_entry(const memtable_place *to, const entry *n, const merge_room *room)
+static inline int put_value(const memtable_place *to, const entry *n, const merge_room *room)
 {
-    if (n->part == PART_RANGE)
-        return memtable_put_range(to, n, room->arena, room->err);
     __builtin_prefetch(to->memory->at + AHEAD_BYTES, 1);
     btree_entry *e = btree_insert(to->partition, to->memory, n->key);
     to->stripe->entries += !e->value;
     return fragments_put(e, n, to->memory, room);
+}
+
+/* Puts what is not a row: a range tombstone, the partition's deletion or its static row. */
+static int put_prelude(const memtable_place *to, const entry *n, const merge_room *room)
+{
+    if (n->part == PART_RANGE)
+        return memtable_put_range(to, n, room->arena, room->err);
+    range_tombstone all = {BYTES_EMPTY, BYTES_LIT("\xff")};
+    int r = put_value(to, n, room);
+    if (r == 0 && n->part == PART_DELETION && deletion_decode(n->value, &all.deletion) == 0)
+        memtable_remove_covered(to, &all, room->arena);
+    return r;
 }
 
 /* An insertion takes its leaf away from other cores: not while partitions are there already. */
@@ -169,7 +179,7 @@ static int put_entries(memtable_stripe *s, arena *memory, const entry_list *l,
     for (const entry *n = l->entries.p; n < l->entries.p + l->entries.n && r == 0; n++) {
         if (n->part != PART_ROW)
             partition->holds |= part_flag(n->part);
-        r = put_entry(&to, n, merging);
+        r = n->part == PART_ROW ? put_value(&to, n, merging) : put_prelude(&to, n, merging);
     }
     return r;
 }

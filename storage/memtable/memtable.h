@@ -277,3 +277,7 @@ typedef struct memtable_place {
 /* Puts one more among those that are there, so that they still do not overlap: where they meet, the
  * newest deletion stays. Under the stripe's lock. */
 int memtable_put_range(const memtable_place *to, const entry *n, arena *room, err_info *err);
+/* Removes the rows that a deletion covers, so that reads need not pass them. It stops at the first
+ * row that survives, so a deletion does not pay for more than it removes. The deletion must be in
+ * the partition already. Under the stripe's lock. */
+void memtable_remove_covered(const memtable_place *from, const range_tombstone *t, arena *room);

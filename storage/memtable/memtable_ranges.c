@@ -107,6 +107,25 @@ static bool changes_nothing(const range_put *x)
            deletion_eq(old.deletion, x->fresh->deletion);
 }
 
+static bool is_covered_row(const btree_entry *e, const range_tombstone *t, arena *room)
+{
+    bytes key = btree_key(e), value;
+    return bytes_cmp(bytes_from(key, 1), t->end) < 0 &&
+           fragments_merge(fragments_of(e), room, &value, NULL) == 0 &&
+           row_is_covered(value, t->deletion);
+}
+
+void memtable_remove_covered(const memtable_place *from, const range_tombstone *t, arena *room)
+{
+    bytes key = arena_join(room, bytes_of(&(uint8_t){PART_ROW}, 1), t->start);
+    btree_entry *e;
+    while (btree_forward(from->partition, key, false, &e, 1) && is_covered_row(e, t, room)) {
+        key = btree_key(e);
+        btree_remove(from->partition, key);
+        from->stripe->entries--;
+    }
+}
+
 int memtable_put_range(const memtable_place *to, const entry *n, arena *room, err_info *err)
 {
     range_tombstone t;
@@ -121,6 +140,7 @@ int memtable_put_range(const memtable_place *to, const entry *n, arena *room, er
     for (uint32_t i = 0; i < x.n_fresh; i++)
         insert(to, &x.fresh[i]);
     to->stripe->entries = to->stripe->entries - x.n_gone + x.n_fresh;
+    memtable_remove_covered(to, &t, room);
     return 0;
 }
 

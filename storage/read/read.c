@@ -101,13 +101,14 @@ static inline int copy_row(reading *r, bytes value, const column_filter *columns
 
 int read_take_static(reading *r, partition *p, bytes value)
 {
-    if (!r->command->with_static && !r->command->static_only)
+    if (!read_wants_static(r))
         return 0;
     if (read_reserve(r, value.n) < 0)
         return ERR_NEEDS_MEMORY;
     row *x = arena_alloc(r->arena, sizeof *x);
     size_t size = value.n;
-    int result = copy_row(r, value, NULL, x, &size);
+    int result =
+        copy_row(r, value, deletion_is_none(p->deletion) ? r->command->columns : NULL, x, &size);
     if (result < 0)
         return result;
     x->clustering = BYTES_NULL;
@@ -120,26 +121,12 @@ int read_take_static(reading *r, partition *p, bytes value)
     return count_row(r, x, value);
 }
 
-/* Does d leave nothing of the encoded row? No threshold bounds a run of such rows, so this check
- * keeps no memory. */
-static bool is_covered(bytes value, deletion d)
-{
-    arena scratch;
-    row x;
-    arena_init(&scratch, 512);
-    bool decoded = row_decode(value, &scratch, &x, NULL) == 0;
-    if (decoded)
-        row_apply_deletion(&x, d);
-    arena_done(&scratch);
-    return decoded && row_is_empty(&x);
-}
-
 /* Appends a row (clustering and value are copied) unless deletion d leaves nothing of it. */
 int read_take_row(reading *r, partition *p, bytes clustering, bytes value, deletion d)
 {
     if (read_reserve(r, value.n) < 0)
         return ERR_NEEDS_MEMORY;
-    if (r->passing_covered && is_covered(value, d))
+    if (r->passing_covered && row_is_covered(value, d))
         return 0;
     row *x = arena_alloc(r->arena, sizeof *x);
     size_t size = value.n;
@@ -169,6 +156,7 @@ static void begin_scan(reading *r)
     scan_init(&r->scan, r->command->partitioner, r->arena);
     r->scan.weight = read_weight(r);
     r->scan.values = read_value_filter(r);
+    r->scan.defers_values = true;
     r->scan.reader = (scan_reader){read_demand, r};
     r->scan.spares_caches = !r->command->key.p && caches_is_long_scan(r);
 }
@@ -204,8 +192,7 @@ static void add_sources_of_one(reading *r, bytes prefix)
  * that. Clustering statistics cannot rule these out. */
 static int seek_partition(reading *r, bytes prefix)
 {
-    const read_command *c = r->command;
-    uint8_t statics = c->with_static || c->static_only ? SSTABLE_HAS_STATICS : 0;
+    uint8_t statics = read_wants_static(r) ? SSTABLE_HAS_STATICS : 0;
     return scan_seek_partition(&r->scan, prefix, SSTABLE_HAS_DELETIONS | statics, r->err);
 }
 

@@ -42,6 +42,11 @@ static inline value_filter *read_value_filter(reading *r)
     return r->values.valued ? &r->values : NULL;
 }
 
+static inline bool read_wants_static(const reading *r)
+{
+    return r->command->with_static || r->command->static_only;
+}
+
 bytes read_key(reading *r, bytes prefix, int part, bytes rest);
 int read_take_deletion(reading *r, partition *p, bytes value);
 int read_take_static(reading *r, partition *p, bytes value);

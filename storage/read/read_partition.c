@@ -86,6 +86,14 @@ scan_demand read_demand(const void *arg)
 
 /* ---- one partition by scan ---- */
 
+static int co_fn read_scanned_static(reading *r, partition *p)
+{
+    if (!read_wants_static(r))
+        return 0;
+    int result = scan_load_value(&r->scan, r->err);
+    return result < 0 ? result : read_take_static(r, p, r->scan.value);
+}
+
 static int co_fn read_prelude(range_walk *w)
 {
     reading *r = w->r;
@@ -105,7 +113,7 @@ static int co_fn read_prelude(range_walk *w)
         if (part == PART_DELETION)
             result = read_take_deletion(r, w->p, s->value);
         else if (part == PART_STATIC)
-            result = read_take_static(r, w->p, s->value);
+            result = read_scanned_static(r, w->p);
         else
             result = read_corrupt_entry(r, "key");
         if (result == 0)
@@ -114,11 +122,37 @@ static int co_fn read_prelude(range_walk *w)
     return result;
 }
 
+/* Moves on from a row that d has deleted. The SSTables that are older than d seek the next bound of
+ * a range tombstone, or the end of the partition. */
+static int co_fn pass_covered_row(range_walk *w, deletion d)
+{
+    scan *s = &w->r->scan;
+    if (!scan_is_covered(s, d))
+        return scan_next(s, w->r->err);
+    const bytes bound = w->has_ranges ? w->next : BYTES_NULL;
+    buf *until = &w->position;
+    until->n = 0;
+    buf_bytes(until, w->prefix);
+    buf_u8(until, bound.p || s->backward ? PART_ROW : PART_ROW + 1);
+    buf_bytes(until, bound);
+    return scan_skip_covered(s, d, buf_view(until), w->r->err);
+}
+
+/* Takes the row at the scan, and moves on. */
 static int co_fn read_scanned_row(range_walk *w, bytes clustering)
 {
+    reading *r = w->r;
     deletion d = w->p->deletion;
     int result = w->has_ranges ? read_ranges_row(w, clustering, &d) : 0;
-    return result < 0 ? result : read_take_row(w->r, w->p, clustering, w->r->scan.value, d);
+    if (result == 0)
+        result = scan_load_value(&r->scan, r->err);
+    if (result == 0)
+        result = read_take_row(r, w->p, clustering, r->scan.value, d);
+    if (result == 0)
+        result = read_checkpoint(r);
+    if (result < 0)
+        return result;
+    return r->passing_covered ? pass_covered_row(w, d) : scan_next(&r->scan, r->err);
 }
 
 /* Walks the rows from where the scan stands to the last one inside [from, to); to null: of the
@@ -137,10 +171,6 @@ static int co_fn read_scanned_rows(range_walk *w, bytes from, bytes to)
             return 0;
         }
         int result = read_scanned_row(w, behind_part(s->key, w->prefix));
-        if (result == 0)
-            result = read_checkpoint(r);
-        if (result == 0)
-            result = scan_next(s, r->err);
         if (result < 0)
             return result;
     }

@@ -46,7 +46,7 @@ typedef struct range_walk {
     bool has_ranges;    /* there is a source, or `arrived` is not empty */
     bytes next;         /* the nearest bound of the placed sources; null: none is left */
     deletion open;      /* what the ranges delete at the current position */
-    buf position;       /* a copy of the bound that is being passed */
+    buf position;       /* a copy of the bound that is being passed or sought */
     bool past_limit;    /* the read has all its rows: further bounds are not counted */
 } range_walk;
 

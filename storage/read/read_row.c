@@ -32,6 +32,7 @@ typedef struct single {
     /* Rarely fill the block cache, because the row goes to the hot rows, which share its memory. */
     bool spares_blocks;
     arena *large; /* for large values on their way, freed even if the read is repeated; or NULL */
+    sstable_iter *holder; /* stands on the first row that was found, which needs no copy; or NULL */
 } single;
 
 static bytes single_keep(single *x, bytes value)
@@ -224,6 +225,16 @@ static bool is_absent(const single *x, uint8_t parts)
            bytes_eq(x->reading->command->slices[0].start, CLUSTERING_EMPTY);
 }
 
+static int take_row_at(single *x, sstable_iter *it)
+{
+    bytes value = sstable_iter_value(it);
+    if (!x->value.p && x->reading->command->cursors)
+        value = single_keep(x, value);
+    else if (!x->value.p)
+        x->holder = it;
+    return merge_into(x, PART_ROW, &x->value, value);
+}
+
 /* Merges the row from SSTable i, and the range tombstone that covers it, into the result. */
 static int take_row_of_file(single *x, unsigned i, sstable_iter *it)
 {
@@ -234,9 +245,9 @@ static int take_row_of_file(single *x, unsigned i, sstable_iter *it)
         result = sstable_iter_seek(it, x->key, false, r->err);
     if (result < 0 || !sstable_iter_valid(it))
         return result;
-    bytes key = sstable_iter_key(it), value = sstable_iter_value(it);
+    bytes key = sstable_iter_key(it);
     if (bytes_eq(key, x->key))
-        return merge_into(x, PART_ROW, &x->value, x->value.p ? value : single_keep(x, value));
+        return take_row_at(x, it);
     if (!read_is_inside(key, x->prefix)) {
         tally_add(&r->counters->false_positives, 1);
         if (r->places && is_absent(x, parts))
@@ -268,7 +279,7 @@ static int ask_sstable(single *x, unsigned i, uint8_t parts)
         result = take_row_of_file(x, i, it);
     if (cursors) /* the next read must not mistake a row with omitted values for a whole one */
         row_cursors_give_back(cursors, t, it, result == 0 && !r->values.has_omitted);
-    else
+    else if (it != x->holder)
         sstable_iter_free(it);
     return result;
 }
@@ -448,6 +459,8 @@ int read_single_row(reading *r)
         result = take_values(&x);
     if (c->cursors) /* a series of reads with cursors is counted like a scan */
         counters_add_examined(r->counters, 0, x.key.n + x.value.n);
+    if (x.holder)
+        sstable_iter_free(x.holder);
     if (x.large)
         arena_done(x.large);
     if (result < 0)

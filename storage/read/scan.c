@@ -19,7 +19,7 @@ void scan_init(scan *s, partitioner p, arena *a)
     s->sources = NULL;
     s->heap = NULL;
     s->backward = s->valid = s->sequential = s->keeps_blocks = s->spares_caches = false;
-    s->is_uncharged = false;
+    s->is_uncharged = s->defers_values = s->may_lack_values = false;
     s->values = NULL;
     s->weight = 1;
     s->files = 0;
@@ -210,6 +210,10 @@ static int open_file(scan *s, scan_source *x, err_info *err)
     }
     if (r == 0 && s->values)
         sstable_iter_filter_values(x->it, s->values);
+    if (r == 0 && s->defers_values && sstable_format(x->table) == SSTABLE_FORMAT_4) {
+        sstable_iter_defer_values(x->it);
+        s->may_lack_values = true;
+    }
     if (r == 0 && s->keeps_blocks)
         sstable_iter_keep_blocks(x->it);
     if (r == 0 && s->spares_caches)
@@ -282,17 +286,43 @@ static void co_fn start_sure_files(scan *s)
     scan_start_files(s, sure, n);
 }
 
+static int take_value(scan *s, err_info *err)
+{
+    int r = source_value(s, s->current[0], &s->value, err);
+    return r == 0 && s->n_current > 1 ? merge_values(s, err) : r;
+}
+
+static scan_source *find_lacking_values(const scan *s)
+{
+    for (unsigned i = 0; i < s->n_current; i++)
+        if (s->current[i]->it && sstable_iter_lacks_values(s->current[i]->it))
+            return s->current[i];
+    return NULL;
+}
+
+int co_fn scan_load_deferred(scan *s, err_info *err)
+{
+    for (scan_source *x; (x = find_lacking_values(s));) {
+        int r = sstable_iter_load_values(x->it, err);
+        if (r < 0) {
+            s->failed = x->table;
+            return r;
+        }
+    }
+    return take_value(s, err);
+}
+
 /* Moves the scan to the key of x, which has left the heap, and pops all sources with that key. */
 static int take_key_of(scan *s, scan_source *x, err_info *err)
 {
     s->current[0] = x;
     s->n_current = 1;
     s->key = x->key;
-    int r = source_value(s, x, &s->value, err);
+    s->value = BYTES_NULL;
     while (s->heap_size > 0 && s->heap[0]->key_head == x->key_head &&
            bytes_eq(s->heap[0]->key, s->key))
         s->current[s->n_current++] = scan_heap_pop(s);
-    return r == 0 && s->n_current > 1 ? merge_values(s, err) : r;
+    return s->may_lack_values && find_lacking_values(s) ? 0 : take_value(s, err);
 }
 
 /* Takes all sources with the least key from the heap. */
@@ -564,6 +594,30 @@ int scan_next(scan *s, err_info *err)
         else if (i + 1 == s->n_current)
             return take_after(s, x, err);
         else
+            scan_heap_push(s, x);
+    }
+    return take_current(s, err);
+}
+
+bool scan_is_covered(const scan *s, deletion d)
+{
+    for (unsigned i = 0; i < s->n_current; i++)
+        if (is_covered(s->current[i], d))
+            return true;
+    return false;
+}
+
+int co_fn scan_skip_covered(scan *s, deletion d, bytes until, err_info *err)
+{
+    arena_reset(&s->room);
+    for (unsigned i = 0; i < s->n_current; i++) {
+        scan_source *x = s->current[i];
+        int r = is_covered(x, d) ? source_seek(s, x, until, err) : source_next(s, x, err);
+        if (r < 0) {
+            s->failed = x->table;
+            return r;
+        }
+        if (source_settle(x))
             scan_heap_push(s, x);
     }
     return take_current(s, err);

@@ -11,7 +11,7 @@
  * Thread:  one.
  * Errors:  ERR_CORRUPT, ERR_IO of an SSTable; ERR_EOF of a head: there is more in the files. The
  *          scan cannot go on after one.
- * Suspend: the seeks and scan_next.
+ * Suspend: the functions marked co_fn.
  */
 #pragma once
 #include "storage/cache/head.h"
@@ -69,6 +69,8 @@ typedef struct scan {
     bool sequential;         /* SCAN_WHOLE_FILES */
     bool keeps_blocks;       /* SCAN_SMALL_RANGES */
     bool spares_caches;      /* sstable_iter_mark_scan; a read may set it before the first seek */
+    bool defers_values;      /* see scan_load_value; set before the first seek */
+    bool may_lack_values;    /* it has opened a file whose large values are deferred */
     value_filter *values;    /* sstable_iter_filter_values, or NULL; set before the first seek */
     unsigned weight;         /* how many reads of each SSTable it counts as; 1 at first */
     unsigned files;          /* SSTables that were asked */
@@ -124,3 +126,15 @@ void scan_expect_end(scan *s, bytes end);
 /* Lifts the scan's restriction to the partition of scan_seek_partition. The scan must seek next. */
 void scan_leave_partition(scan *s);
 int co_fn scan_next(scan *s, err_info *err);
+/* Whether an SSTable at the current key has nothing that d leaves. */
+bool scan_is_covered(const scan *s, deletion d);
+/* Like scan_next, where d deletes all rows from here to the key `until`: such SSTables seek it. */
+int co_fn scan_skip_covered(scan *s, deletion d, bytes until, err_info *err);
+
+int co_fn scan_load_deferred(scan *s, err_info *err);
+/* With defers_values, `value` is null at a row with large values until this call. So a scan does
+ * not read those of the row at which it stops, behind its range or its limit. */
+static inline int co_fn scan_load_value(scan *s, err_info *err)
+{
+    return s->value.p ? 0 : scan_load_deferred(s, err);
+}

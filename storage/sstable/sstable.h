@@ -258,6 +258,11 @@ void sstable_iter_spare_cache(sstable_iter *it);
 /* Makes the iterator's next moves read only the large values that `f` needs, so its rows may lack
  * values (model/row/large_values.h). The filter must outlive these moves. */
 void sstable_iter_filter_values(sstable_iter *it, value_filter *f);
+/* Makes the iterator's moves read no large values. Where sstable_iter_lacks_values says so,
+ * sstable_iter_load_values must then precede sstable_iter_value. */
+void sstable_iter_defer_values(sstable_iter *it);
+bool sstable_iter_lacks_values(const sstable_iter *it);
+int co_fn sstable_iter_load_values(sstable_iter *it, err_info *err);
 /* Before a seek: makes the iterator read the expected entries at once, and read ahead no further
  * than slice->end, which must stay valid until the next call. The call itself reads nothing. */
 void sstable_iter_expect(sstable_iter *it, const sstable_slice *slice);

@@ -13,7 +13,7 @@ struct sstable_iter {
     table_cursor cursor;
     read_ahead ahead; /* also holds the iterator's direction and memory account */
     joined_row joined;
-    bool spares_cache;
+    bool spares_cache, defers_values;
     bytes key; /* null: the cursor does not stand on data */
 };
 
@@ -56,6 +56,11 @@ void sstable_iter_spare_cache(sstable_iter *it)
 void sstable_iter_filter_values(sstable_iter *it, value_filter *f)
 {
     it->joined.filter = f;
+}
+
+void sstable_iter_defer_values(sstable_iter *it)
+{
+    it->defers_values = true;
 }
 
 void sstable_iter_expect(sstable_iter *it, const sstable_slice *slice)
@@ -127,13 +132,15 @@ void sstable_iter_mark_scan(sstable_iter *it, size_t buffer_max)
     it->ahead.buffer_max = buffer_max;
 }
 
-/* Loads the large values of the row that the cursor has moved to. `result` is the move's result,
- * and is returned if there is nothing to load. */
+/* Loads the large values of the row that the cursor has moved to, unless they are deferred.
+ * `result` is the move's result, and is returned if there is nothing to load. */
 static inline int iter_load_values(sstable_iter *it, int result, err_info *why)
 {
-    return it->cursor.has_value_blocks && result == 0
-               ? joined_row_load(&it->joined, &it->cursor, why)
-               : result;
+    if (!it->cursor.has_value_blocks || result < 0)
+        return result;
+    result = joined_row_arrive(&it->joined, &it->cursor, why);
+    return result < 0 || it->defers_values ? result
+                                           : joined_row_load(&it->joined, &it->cursor, why);
 }
 
 /* After each step; why: what its result is about. */
@@ -237,6 +244,17 @@ int sstable_iter_skip(sstable_iter *it, err_info *err)
                              &why);
     while (r == ERR_CORRUPT);
     return iter_settle(it, r, &why, err);
+}
+
+bool sstable_iter_lacks_values(const sstable_iter *it)
+{
+    return it->joined.missing;
+}
+
+int sstable_iter_load_values(sstable_iter *it, err_info *err)
+{
+    err_info why;
+    return iter_settle(it, joined_row_load(&it->joined, &it->cursor, &why), &why, err);
 }
 
 bool sstable_iter_valid(const sstable_iter *it)

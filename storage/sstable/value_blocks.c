@@ -168,17 +168,22 @@ static int co_fn join(joining *x, err_info *err)
     return 0;
 }
 
-int co_fn joined_row_load(joined_row *j, table_cursor *c, err_info *err)
+int co_fn joined_row_arrive(joined_row *j, table_cursor *c, err_info *err)
 {
-    uint32_t n;
     if (j->row.p)
         joined_row_release(j, c);
-    int r = table_cursor_count_values(c, &n, err);
-    if (r < 0 || n == 0)
-        return r;
-    joining x = {.to = j, .cursor = c, .n = n};
+    j->missing = 0;
+    return table_cursor_count_values(c, &j->missing, err);
+}
+
+int co_fn joined_row_load(joined_row *j, table_cursor *c, err_info *err)
+{
+    if (!j->missing)
+        return 0;
+    joining x = {.to = j, .cursor = c, .n = j->missing};
+    j->missing = 0;
     arena_init(&x.scratch, 1024);
-    r = join(&x, err);
+    int r = join(&x, err);
     for (size_t i = 0; i < x.blocks.n; i++)
         block_unref(x.blocks.p[i]);
     vec_done(&x.blocks);

@@ -31,11 +31,14 @@ void split_row_done(split_row *s);
 typedef struct joined_row {
     value_filter *filter; /* NULL: all values are read */
     buf row;
-    size_t charged; /* the bytes charged to the cursor's account */
+    size_t charged;   /* the bytes charged to the cursor's account */
+    uint32_t missing; /* the large values of the cursor's stub, until joined_row_load */
 } joined_row;
 
-/* If the cursor stands on a stub, reads the needed values and makes the complete row the cursor's
- * value. Call it after each move of a cursor in a file of format 4. */
+/* Finds out whether the cursor stands on a stub. Call it after each move of a cursor in a file of
+ * format 4. */
+int co_fn joined_row_arrive(joined_row *j, table_cursor *c, err_info *err);
+/* If it does, reads the needed values and makes the complete row the cursor's value. */
 int co_fn joined_row_load(joined_row *j, table_cursor *c, err_info *err);
 /* Frees the last row. The structure can be used again. */
 void joined_row_release(joined_row *j, const table_cursor *c);

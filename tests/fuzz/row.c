@@ -69,7 +69,7 @@ static void try_command(bytes input, arena *a)
     read_command c, again;
     buf out = {0};
     if (read_command_decode(input, a, &c, NULL) == 0) {
-        read_command_encode(&c, &out);
+        read_command_encode_narrow(&c, &out);
         must(read_command_decode(buf_view(&out), a, &again, NULL) == 0);
         must(c.only ? again.only && again.only->n == c.only->n : !again.only);
     }

@@ -1,5 +1,6 @@
 """Counts the work of reads, and fills the tables for that."""
 import contextlib
+import pathlib
 import re
 
 from admin_client import ask
@@ -42,3 +43,8 @@ def rows_scanned(cluster, table):
     """The rows that replicas have returned for all statements on a table."""
     rows = cluster.execute('SELECT table_name, rows_scanned FROM system_views.statement_stats')
     return sum(n for name, n in rows if name == table)
+
+
+def bytes_read(nodes):
+    """What the nodes have read from files and sockets so far."""
+    return sum(int(pathlib.Path(f'/proc/{node.process.pid}/io').read_text().split()[1]) for node in nodes)

@@ -1,6 +1,5 @@
 """A query does not read the large values that it does not select."""
 import json
-import pathlib
 import random
 
 import pytest
@@ -11,6 +10,7 @@ import driver
 import loading
 from backup_clusters import started
 from nodetool_runs import ok
+from read_cost import bytes_read
 from rings import SOON_SURE, a_ring
 from table_files import directory, formats, tool
 
@@ -43,12 +43,9 @@ def rows(session, query, level=ConsistencyLevel.ONE, **options):
 
 def measure(nodes, work):
     """Returns the result, and the bytes that the nodes have read from files and sockets."""
-    def so_far():
-        return sum(int(pathlib.Path(f'/proc/{node.process.pid}/io').read_text().split()[1]) for node in nodes)
-
-    before = so_far()
+    before = bytes_read(nodes)
     result = work()
-    return result, so_far() - before
+    return result, bytes_read(nodes) - before
 
 
 def listings(n):
@@ -87,6 +84,24 @@ def test_listing_rows_skips_their_large_values(make_node, n, size):
         assert len(found) == n and read < 200_000
         found, read = measure([node], lambda: rows(session, 'SELECT body FROM ks.files WHERE folder = 1 AND id = 3'))
         assert found == [(body(3, size),)] and read < 1.1 * size + 20_000
+
+
+def test_a_scan_reads_no_value_behind_its_end(make_node):
+    n, ranges = 6, 64
+    node = make_node(config=UNCACHED)
+    with driver.connected(node) as session:
+        create(session)
+        insert = session.prepare('INSERT INTO ks.files (folder, id, body) VALUES (?, ?, ?)')
+        for i in range(n):
+            session.execute(insert, (i // 2, i % 2, body(i, MIB)))
+        ok(node, 'flush')
+        bounds = [-2**63 + i * 2**64 // ranges for i in range(ranges)] + [2**63 - 1]
+        export = session.prepare('SELECT body FROM ks.files WHERE token(folder) > ? AND token(folder) <= ?')
+        found, read = measure([node], lambda: [row.body for ends in zip(bounds, bounds[1:]) for row in session.execute(export, ends)])
+        assert sorted(found) == sorted(body(i, MIB) for i in range(n)) and read < 1.1 * n * MIB
+        for rest in 'LIMIT 1', 'AND id < 1':
+            found, read = measure([node], lambda: rows(session, f'SELECT body FROM ks.files WHERE folder = 0 {rest}'))
+            assert found == [(body(0, MIB),)] and read < 1.1 * MIB
 
 
 def test_what_needs_the_values_gets_them(make_node):

@@ -41,7 +41,7 @@ static bytes gen_shards(gen *g)
     return counter_build(&g->arena, shards, n);
 }
 
-static cell gen_cell(gen *g)
+cell gen_cell(gen *g)
 {
     static const char *const values[] = {"", "a", "b", "ba"}, *const paths[] = {"", "x", "y"};
     cell c = {.column = 1 + gen_below(g, 3), .local_s = NO_DELETION_TIME};

@@ -530,7 +530,12 @@ static void test_command_codec(void **state)
     (void)state;
     clustering_slice slices[] = {{BYTES_LIT("a"), BYTES_LIT("b")},
                                  {BYTES_LIT("b"), BYTES_LIT("c")}};
+    const cell elements[] = {{.column = 4, .path = BYTES_LIT("a")},
+                             {.column = 4, .path = BYTES_LIT("b")}};
+    const column_filter narrow = {1, (column_id[]){3}, &(column_filter){1, (column_id[]){5}}, 2,
+                                  elements};
     read_command c = {.partitioner = PARTITIONER_RANDOM,
+                      .columns = &narrow,
                       .key = BYTES_LIT("key"),
                       .to = BYTES_EMPTY,
                       .n_slices = 2,
@@ -547,7 +552,12 @@ static void test_command_codec(void **state)
     buf b = {0}, again = {0};
     read_command_encode(&c, &b);
     assert_int_equal(read_command_decode(buf_view(&b), &A, &back, NULL), 0);
-    read_command_encode(&back, &again);
+    assert_null(back.columns);
+    b.n = 0;
+    read_command_encode_narrow(&c, &b);
+    assert_int_equal(read_command_decode(buf_view(&b), &A, &back, NULL), 0);
+    assert_true(back.columns->n_elements == 2 && back.columns->dropped->ids[0] == 5);
+    read_command_encode_narrow(&back, &again);
     assert_true(bytes_eq(buf_view(&b), buf_view(&again)));
     assert_null(back.from.p);
     assert_non_null(back.to.p);

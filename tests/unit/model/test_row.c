@@ -258,19 +258,46 @@ static row *gen_insert(gen *g)
     return r;
 }
 
-/* The cells that a reader of these columns can tell apart: all but the live ones of others,
- * with their spellings. */
-static row *telling_cells(const row *r, unsigned wanted, int64_t now_s)
+static bool is_named(const column_filter *f, const cell *c)
+{
+    bool named = column_filter_has(f, c->column);
+    for (uint32_t i = 0; i < f->n_elements; i++)
+        named |= cell_order(&f->elements[i], c) == 0;
+    return named;
+}
+
+/* The cells that a reader with this filter can tell apart: all but the live ones that it does not
+ * name, with their spellings. */
+static row *telling_cells(const row *r, const column_filter *f, int64_t now_s)
 {
     row *x = row_copy(r, &A);
     x->n_cells = 0;
     cell live = {0};
     for (const cell *c = r->cells; c < r->cells + r->n_cells; c++)
-        if (!(wanted >> c->column & 1) && cell_is_live(c, now_s))
+        if (!is_named(f, c) && cell_is_live(c, now_s))
             live = *c;
         else if (!cell_spells(c, &live))
             x->cells[x->n_cells++] = *c;
     return x;
+}
+
+/* A row whose column 2 has up to 40 elements, most of them live and alike. */
+static row *gen_collection(gen *g)
+{
+    row *r = gen_row(g);
+    cell *cells = arena_array(&g->arena, cell, r->n_cells + 40);
+    memcpy(cells, r->cells, r->n_cells * sizeof *cells);
+    r->cells = cells;
+    for (uint8_t key = 'a'; key < 'a' + 40; key++) {
+        cell c = {.column = 2, .timestamp = 1, .local_s = NO_DELETION_TIME};
+        if (gen_below(g, 4) == 0)
+            c = gen_cell(g);
+        c.path = arena_copy(&g->arena, bytes_of(&key, 1));
+        cells[r->n_cells] = c;
+        r->n_cells += c.column == 2;
+    }
+    row_sort(r, &g->arena);
+    return r;
 }
 
 static void test_decode_columns(void **state)
@@ -280,11 +307,14 @@ static void test_decode_columns(void **state)
     unsigned shorter = 0;
     gen_init(&g, 78);
     for (int i = 0; i < 30000; i++) {
-        row *r = i % 2 ? gen_insert(&g) : gen_row(&g), some;
+        row *r = i % 2 ? gen_insert(&g) : i % 4 ? gen_collection(&g) : gen_row(&g), some;
         unsigned wanted = gen_below(&g, 64) & gen_below(&g, 64);
         int64_t now_s = gen_below(&g, 20);
         column_id ids[6];
-        column_filter f = {0, ids};
+        const cell elements[] = {{.column = 2, .path = bytes_str("f")},
+                                 {.column = 2, .path = bytes_str("g")},
+                                 {.column = 2, .path = bytes_str("x")}};
+        column_filter f = {0, ids, .n_elements = gen_below(&g, 4), .elements = elements};
         for (column_id id = 0; id < 6; id++)
             if (wanted >> id & 1)
                 ids[f.n++] = id;
@@ -292,7 +322,8 @@ static void test_decode_columns(void **state)
         row_encode(r, &b);
         assert_int_equal(row_decode_columns(buf_view(&b), &f, now_s, &A, &some, NULL), 0);
         assert_int_equal(row_is_live(&some, now_s), row_is_live(r, now_s));
-        assert_true(row_same(telling_cells(&some, wanted, now_s), telling_cells(r, wanted, now_s)));
+        assert_true(row_same(telling_cells(&some, &f, now_s), telling_cells(r, &f, now_s)));
+        assert_true(some.n_cells <= telling_cells(r, &f, now_s)->n_cells + 3);
         shorter += some.n_cells < r->n_cells;
         b.p[gen_below(&g, (unsigned)b.n)] ^= (uint8_t)(1 << gen_below(&g, 8));
         int code = row_decode_columns(buf_view(&b), &f, now_s, &A, &some, NULL);

@@ -423,6 +423,59 @@ static void only_what_is_read_takes_memory(void **state)
     on_sim(only_what_is_read_takes_memory_main);
 }
 
+/* Reads the first two live rows in that direction, and returns how many entries that examined. */
+static uint64_t examined_for_two(world *w, bytes key, bool reversed, unsigned first)
+{
+    const read_command c = {.table = TABLE,
+                            .key = key,
+                            .reversed = reversed,
+                            .limit = 2,
+                            .partition_limit = UINT32_MAX,
+                            .now_s = 1000};
+    storage_table_stats before, after;
+    read_result *r;
+    storage_stats(w->s, &TABLE, &before);
+    files_read(w->s, w->e, &c, &w->a, &r);
+    storage_stats(w->s, &TABLE, &after);
+    assert_int_equal(r->live_rows, 2);
+    assert_true(bytes_eq(r->partitions->rows[0]->clustering, clustering_of(w, first)));
+    return after.entries_examined - before.entries_examined;
+}
+
+/* The rows and their deletions are in a memtable or in a file, in all four ways. */
+static void deleted_runs_are_not_walked_main(void *arg)
+{
+    for (unsigned flushes = 0; flushes < 8; flushes++) {
+        world w;
+        open_world(&w, arg);
+        for (unsigned i = 0; i < 250; i++)
+            put_row(&w, i, 2, i % 2);
+        if (flushes & 1)
+            flush(&w);
+        if (flushes & 4) {
+            delete_partition(&w);
+        } else {
+            delete_range(&w, 0, 119);
+            delete_range(&w, 130, 249);
+        }
+        put_row(&w, 120, 1, true);
+        put_row(&w, 129, 1, true);
+        if (flushes & 2)
+            flush(&w);
+        assert_in_range(examined_for_two(&w, bytes_str("k"), false, 120), 2, 12);
+        assert_in_range(examined_for_two(&w, bytes_str("k"), true, 129), 2, 12);
+        assert_in_range(examined_for_two(&w, BYTES_NULL, false, 120), 2, 12);
+        ok(storage_truncate(w.s, &TABLE, &(err_info){0}));
+        close_world(&w);
+    }
+}
+
+static void deleted_runs_are_not_walked(void **state)
+{
+    (void)state;
+    on_sim(deleted_runs_are_not_walked_main);
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
@@ -434,6 +487,7 @@ TEST_MAIN()
         cmocka_unit_test(tombstones_bound_a_read),
         cmocka_unit_test(ranges_bound_a_read),
         cmocka_unit_test(only_what_is_read_takes_memory),
+        cmocka_unit_test(deleted_runs_are_not_walked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
