@@ -406,6 +406,7 @@ static inline const uint8_t *skip_vbytes(const uint8_t *p, const uint8_t *end, b
 __attribute__((noinline)) static uint64_t skip_elements(reader *r, bool base_is_live, bytes until,
                                                         cell *last)
 {
+    enum { AHEAD_BYTES = 2048 }; /* each element tells where the next begins */
     const uint8_t either = HEAD_TIMESTAMP | HEAD_EMPTY | (base_is_live ? CELL_EXPIRING : 0);
     const uint64_t until_head = until.p ? key_head(until, 0) : UINT64_MAX;
     const uint8_t *at = r->p, *end = r->end;
@@ -413,6 +414,7 @@ __attribute__((noinline)) static uint64_t skip_elements(reader *r, bool base_is_
     uint64_t n = 0;
     for (; at < end && (*at & ~either) == (HEAD_SAME_COLUMN | HEAD_PATH); n++) {
         const uint8_t *p = at + 1;
+        __builtin_prefetch(at + AHEAD_BYTES);
         while (*at & HEAD_TIMESTAMP && p<end && * p++> 0x7f)
             ;
         p = skip_vbytes(p, end, &path);
