@@ -4,7 +4,6 @@
 #include "cql/java/tree.h"
 
 enum {
-    FIRST_MEMORY = 960,
     NESTED_MAX = 30,
     PAGE_TIMEOUTS = 4, /* all calls for one page together get so many times the timeout of one */
     STEPS_MAX = 3000000 * STEP, /* in place of time, where the clock stands still (simulation) */
@@ -118,7 +117,7 @@ static void co_fn pause_for(machine *m, size_t size)
 
 bool co_fn machine_reserve(machine *m, size_t size)
 {
-    if (m->arena->used + size > MEMORY_MAX)
+    if (m->arena->used + size > m->memory_max)
         end_call(m, "it takes too much memory");
     if (size > WORK_INTERVAL)
         pause_for(m, size);
@@ -132,7 +131,7 @@ void *co_fn machine_alloc(machine *m, size_t size)
 
 void co_fn machine_check(machine *m)
 {
-    if (m->arena->used > MEMORY_MAX)
+    if (m->arena->used > m->memory_max)
         end_call(m, "it takes too much memory");
     pause_for(m, 0);
 }
@@ -161,35 +160,57 @@ void script_warn_slow(exec *x)
 
 /* ---- the call ---- */
 
-static bytes co_fn run_call(machine *m, const bytes *args)
+void machine_touch(machine *m, const void *collection, touch x)
+{
+    watch *w = m->watch;
+    if (!w || w->collection != collection || w->n > w->most)
+        return;
+    if (w->n && w->at[w->n - 1].entry == x.entry && w->at[w->n - 1].index == x.index)
+        return;
+    if (w->n++ < w->most)
+        w->at[w->n - 1] = x;
+}
+
+machine machine_begin(const script *s, exec *x, arena *a)
+{
+    machine m = {.script = s,
+                 .x = x,
+                 .arena = a,
+                 .memory_max = MEMORY_MAX,
+                 .locals = arena_array(a, value, s->n_slots + 1)};
+    m.since_ns = machine_clock_ns(&m);
+    return m;
+}
+
+void co_fn machine_call(machine *m, const bytes *args, unsigned first)
 {
     const function_def *f = m->script->function;
-    for (unsigned i = 0; i < f->as.n_args; i++)
+    for (unsigned i = first; i < f->as.n_args; i++)
         m->locals[i] = value_of_cql(m, f->as.args[i], args[i]);
     if (machine_spend(m, STEP + m->script->n_slots / 16))
         machine_run(m, m->script->body);
-    bytes result = m->stopped ? BYTES_NULL : value_to_cql(m, f->returns, m->result);
+}
+
+int co_fn machine_end(machine *m, value result, bytes *ret)
+{
+    *ret = BYTES_NULL;
+    bytes encoded = m->stopped ? BYTES_NULL : value_to_cql(m, m->script->function->returns, result);
     machine_check(m);
     if (m->stopped && !m->ended) {
         m->stopped = false;
         machine_give_up(m, m->thrown.id,
                         m->thrown.string ? utf16_excerpt(m, *m->thrown.string) : "");
     }
-    return result;
+    int r = m->ended ? m->x->rq.err->code : request_copy(&m->x->rq, encoded, ret);
+    arena_done(m->arena);
+    return r;
 }
 
 int co_fn script_run(const script *s, exec *x, const bytes *args, bytes *ret)
 {
     arena memory;
     arena_init(&memory, FIRST_MEMORY);
-    machine m = {.script = s,
-                 .x = x,
-                 .arena = &memory,
-                 .locals = arena_array(&memory, value, s->n_slots + 1)};
-    m.since_ns = machine_clock_ns(&m);
-    *ret = BYTES_NULL;
-    bytes result = run_call(&m, args);
-    int r = m.ended ? x->rq.err->code : request_copy(&x->rq, result, ret);
-    arena_done(&memory);
-    return r;
+    machine m = machine_begin(s, x, &memory);
+    machine_call(&m, args, 0);
+    return machine_end(&m, m.result, ret);
 }

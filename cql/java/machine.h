@@ -38,12 +38,26 @@ typedef struct tuple {
     bytes *fields;
 } tuple;
 
+/* The elements of one collection that a call has added or reached (kept_state.h). */
+typedef struct touch {
+    struct entry *entry; /* of a set or map */
+    unsigned index;      /* of a list */
+    bool is_new;
+} touch;
+typedef struct watch {
+    const void *collection;
+    touch *at;
+    unsigned n, most; /* n is greater if there were too many */
+} watch;
+
 /* Time is measured by the clock, which is read after every so much work. So whatever grows with a
  * value's size reports work (machine_spend), and allocates with machine_alloc. */
 typedef struct machine {
     const script *script;
     exec *x;
-    arena *arena; /* the call's own */
+    arena *arena;      /* the call's own */
+    size_t memory_max; /* of the arena's chunks */
+    watch *watch;      /* may be NULL */
     value *locals;
     size_t work; /* since the clock was read; a step counts as STEP */
     /* When the clock was last read, and the call's running time until then, without its pauses. */
@@ -56,9 +70,16 @@ typedef struct machine {
     value result; /* the value of the return statement */
 } machine;
 
-enum { STEP = 8, WORK_INTERVAL = 1024 * STEP, MEMORY_MAX = 64 << 20 };
+enum { STEP = 8, WORK_INTERVAL = 1024 * STEP, FIRST_MEMORY = 960, MEMORY_MAX = 64 << 20 };
 
 /* ---- machine.c ---- */
+
+machine machine_begin(const script *s, exec *x, arena *a);
+/* Converts the arguments from the first one on, and runs the body. */
+void co_fn machine_call(machine *m, const bytes *args, unsigned first);
+/* Converts the result into the request's arena, or returns the error. Frees the machine's arena. */
+int co_fn machine_end(machine *m, value result, bytes *ret);
+void machine_touch(machine *m, const void *collection, touch x);
 
 /* These return NIL, and keep an earlier reason to stop. */
 value co_fn machine_throw(machine *m, class_id exception, const char *format, ...)

@@ -4,5 +4,5 @@ java_sources = files(
   'library/big.c', 'library/big_text.c', 'library/collections.c', 'library/containers.c', 'library/dates.c',
   'library/dictionary.c', 'library/letters.c', 'library/numbers.c', 'library/reals.c', 'library/red_black.c',
   'library/text.c', 'library/tuples.c',
-  'classes.c', 'compare.c', 'evaluate.c', 'machine.c', 'methods.c', 'operators.c', 'print.c', 'run.c', 'strings.c',
-  'values.c')
+  'classes.c', 'compare.c', 'evaluate.c', 'kept_state.c', 'machine.c', 'methods.c', 'operators.c', 'print.c', 'run.c',
+  'strings.c', 'values.c')

@@ -235,7 +235,7 @@ static int co_fn group_row(selection *s, const row_values *v, const bytes *group
     bool first = !s->group_open;
     if (first) {
         s->group_open = true;
-        memset(s->states, 0, p->n_slots * sizeof *s->states);
+        aggregates_reset(s->states, p->n_slots);
         for (unsigned i = 0; i < p->group_columns; i++)
             s->group[i] = selection_keep(s, group[i]);
         s->group_order = s->p->sort_rows ? order_of(s, v) : BYTES_EMPTY;

@@ -18,6 +18,12 @@ void aggregate_keep(aggregate_state *st, bytes v, arena *a)
     st->best = bytes_of(st->room, v.n);
 }
 
+void aggregates_reset(aggregate_state *states, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        states[i] = (aggregate_state){.kept = states[i].kept};
+}
+
 /* Kahan's: what the sum has lost is taken off the next number. */
 static void add_real(aggregate_state *st, double v)
 {

@@ -158,7 +158,10 @@ typedef struct aggregate_state {
     bytes best;     /* points into `room`, which the state owns */
     uint8_t *room;
     size_t cap;
+    struct kept_state *kept; /* of a user's aggregate; has the value while `best` is unset */
 } aggregate_state;
+/* Empties the states for the next group. */
+void aggregates_reset(aggregate_state *states, unsigned n);
 /* Feeds x->row to the aggregates in t. Values that are kept are allocated in `a`. */
 int co_fn aggregates_feed(const term *t, exec *x, aggregate_state *states, arena *a);
 /* Feeds one native aggregate with a value. */

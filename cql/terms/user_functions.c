@@ -1,6 +1,6 @@
 #include "cql/terms/user_functions.h"
 
-#include "cql/java/script.h"
+#include "cql/java/kept_state.h"
 #include "model/type/type_internal.h"
 
 /* Scripts of an aggregate, compiled with the statement. */
@@ -9,6 +9,7 @@ struct user_aggregate {
     const function_def *state, *final; /* final: NULL: none */
     const script *state_script, *final_script;
     const term *initial;
+    bool keeps_state;
 };
 
 /* ---- which one is meant ---- */
@@ -247,6 +248,7 @@ static int co_fn compile_aggregate(compiler *c, const ast_term *t, const aggrega
         r = parse_term(c, g->initial, &initial);
     if (r == 0 && initial)
         r = compile_term(c, initial, g->state, "initcond", &u->initial);
+    u->keeps_state = r == 0 && kept_state_suits(u->state_script);
     out->kind = TERM_AGGREGATE;
     out->aggregate = AGG_USER;
     out->user_aggregate = u;
@@ -329,15 +331,20 @@ static int co_fn feed(const term *t, exec *x, aggregate_state *st, arena *a)
     if (r < 0 || (null && !u->state->called_on_null))
         return r;
     r = state_of(t, x, st, &args[0]);
+    /* The initial condition is no result of the function: it may have elements that none has. */
+    const bool keeps = u->keeps_state && st->count;
+    if (keeps && !st->kept)
+        st->kept = kept_state_new(u->state_script, a);
     if (r == 0)
-        r = script_run(u->state_script, x, args, &next);
+        r = keeps ? kept_state_run(st->kept, x, args, &next)
+                  : script_run(u->state_script, x, args, &next);
     if (r < 0)
         return r;
     st->count++;
-    if (next.p)
+    if (next.p && !bytes_is_unset(next))
         aggregate_keep(st, next, a);
     else
-        st->best = BYTES_NULL;
+        st->best = next;
     return 0;
 }
 
@@ -358,6 +365,8 @@ int co_fn finish_user_aggregate(const term *t, exec *x, const aggregate_state *s
     const struct user_aggregate *u = t->user_aggregate;
     bytes state;
     int r = state_of(t, x, st, &state);
+    if (r == 0 && bytes_is_unset(state))
+        r = kept_state_value(st->kept, x, &state);
     *ret = state;
     if (r < 0 || !u->final)
         return r;

@@ -124,6 +124,7 @@ METHOD(run_element)
     if (!check_index(m, SELF, c->args[1].i, false))
         return NIL;
     value *at = &SELF.list->at[c->args[1].i], old = *at;
+    machine_touch(m, SELF.list, (touch){.index = (unsigned)c->args[1].i});
     if (c->n == 3)
         *at = LAST;
     return old;

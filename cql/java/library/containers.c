@@ -23,6 +23,7 @@ bool co_fn sequence_add(machine *m, sequence *l, value v)
 {
     if (m->stopped || (l->n == l->cap && !sequence_grow(m, l, l->cap ? 2 * (size_t)l->cap : 2)))
         return false;
+    machine_touch(m, l, (touch){.index = l->n});
     l->at[l->n++] = v;
     l->changes++;
     return true;

@@ -99,6 +99,8 @@ static entry *co_fn find(machine *m, const dictionary *t, entry *wanted)
         return NULL;
     entry *e =
         (t->order == SORTED ? find_sorted : find_hashed)(m, bucket_of(t, wanted->hash), wanted);
+    if (e)
+        machine_touch(m, t, (touch){e});
     return m->stopped ? NULL : e;
 }
 
@@ -201,6 +203,7 @@ entry *co_fn dictionary_put(machine *m, dictionary *t, value key)
     if (e || !(e = machine_alloc(m, sizeof *e)))
         return e;
     *e = wanted;
+    machine_touch(m, t, (touch){e, .is_new = true});
     e->older = t->newest;
     t->newest = *(t->newest ? &t->newest->newer : &t->oldest) = e;
     t->n++;

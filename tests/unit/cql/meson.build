@@ -17,6 +17,7 @@ unit_programs += {'cql': {
     'cql-execute': ['test_execute.c'],
     'cql-index-kinds': ['test_index_kinds.c'],
     'cql-index-plans': ['test_index_plans.c'],
+    'cql-kept-state': ['test_kept_state.c'],
     'cql-mutate': ['test_mutate.c', files('scripts/refusals.txt', 'scripts/rows.txt', 'scripts/schema.txt')],
     'cql-mutate-compact': ['test_mutate.c', files('scripts/compact.txt')],
     'cql-mutate-conditions': ['test_mutate.c', files('scripts/conditions.txt')],
