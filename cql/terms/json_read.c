@@ -26,9 +26,14 @@ static int json_malformed(json *j)
     return err_set(j->err, ERR_INVALID, "malformed JSON %zu bytes before the end", rd_left(&j->r));
 }
 
+static bool is_blank(uint8_t ch)
+{
+    return ch == ' ' || ch == '\n' || ch == '\t' || ch == '\r';
+}
+
 static int json_peek(json *j)
 {
-    while (j->r.p < j->r.end && strchr(" \t\r\n", *j->r.p) && *j->r.p)
+    while (j->r.p < j->r.end && is_blank(*j->r.p))
         j->r.p++;
     return j->r.p < j->r.end ? *j->r.p : -1;
 }
@@ -79,37 +84,52 @@ static bool take_escape(json *j, buf *b)
     return true;
 }
 
+/* Up to a quote, an escape or the end. */
+static bytes co_fn take_plain(json *j)
+{
+    const uint8_t *from = j->r.p, *p = from;
+    while (p < j->r.end && *p != '"' && *p != '\\')
+        if ((size_t)(++p - from) % PACE_INTERVAL_BYTES == 0)
+            pace_yield(j->pace, PACE_INTERVAL_BYTES);
+    j->r.p = p;
+    return bytes_of(from, (size_t)(p - from));
+}
+
+/* A string without escapes stays in the text. */
 static int co_fn take_string(json *j, bytes *ret)
 {
     buf b = {0};
     bool good = json_take(j, '"');
-    for (size_t i = 1; good; i++) {
-        if (i % PACE_INTERVAL_BYTES == 0 && j->rq)
-            env_yield_if_due(j->rq->env);
-        if (j->r.p == j->r.end) {
-            good = false;
+    for (*ret = BYTES_EMPTY; good;) {
+        *ret = take_plain(j);
+        const uint8_t end = rd_u8(&j->r);
+        if (end == '"' && !b.n)
+            return 0;
+        buf_bytes(&b, *ret);
+        if (end == '"')
             break;
-        }
-        uint8_t ch = *j->r.p++;
-        if (ch == '"')
-            break;
-        if (ch == '\\')
-            good = take_escape(j, &b);
-        else
-            buf_u8(&b, ch);
+        good = end == '\\' && take_escape(j, &b);
+        pace_yield(j->pace, ret->n);
     }
     *ret = buf_finish(&b, j->a);
     return good ? 0 : json_malformed(j);
+}
+
+static bool is_of_word(uint8_t ch)
+{
+    return (ch >= '0' && ch <= '9') || ((ch | 0x20) >= 'a' && (ch | 0x20) <= 'z') || ch == '.' ||
+           ch == '-' || ch == '+';
 }
 
 /* true, null, -1.5e3: up to what cannot belong to it. */
 static bytes take_word(json *j)
 {
     json_peek(j);
-    const uint8_t *from = j->r.p;
-    while (j->r.p < j->r.end && (isalnum(*j->r.p) || strchr("+-.", *j->r.p)) && *j->r.p)
-        j->r.p++;
-    return bytes_of(from, (size_t)(j->r.p - from));
+    const uint8_t *from = j->r.p, *p = from;
+    while (p < j->r.end && is_of_word(*p))
+        p++;
+    j->r.p = p;
+    return bytes_of(from, (size_t)(p - from));
 }
 
 static bool take_null(json *j)
@@ -177,7 +197,7 @@ static int json_from_text(json *j, const type *t, bytes text, bytes *ret)
 {
     int r;
     if (t->kind == TYPE_TEXT || t->kind == TYPE_ASCII) {
-        *ret = text;
+        *ret = arena_copy(j->a, text);
     } else if (t->kind == TYPE_BLOB || t->kind == TYPE_CUSTOM) {
         if (text.n < 2 || text.p[0] != '0' || text.p[1] != 'x')
             return err_set(j->err, ERR_INVALID,
