@@ -181,7 +181,7 @@ static void each_table(virtual_rows *v, bool virtuals, void (*fn)(virtual_rows *
 {
     for (unsigned i = 0; i < v->schema->n_tables; i++)
         if (!!(v->schema->tables[i]->flags & TABLE_VIRTUAL) == virtuals &&
-            virtual_wants(v, v->schema->tables[i]->keyspace))
+            virtual_wants_table(v, v->schema->tables[i]))
             fn(v, v->schema->tables[i]);
 }
 
@@ -294,7 +294,7 @@ void virtual_shown_columns(virtual_rows *v)
 {
     for (unsigned i = 0; i < v->schema->n_tables; i++) {
         const table *t = v->schema->tables[i];
-        if (!t->in->virtual_ && virtual_wants(v, t->keyspace))
+        if (!t->in->virtual_ && virtual_wants_table(v, t))
             put_columns(v, t->pivot ? t->pivot : t);
     }
 }

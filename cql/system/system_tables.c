@@ -311,7 +311,7 @@ static void put_masks(virtual_rows *v, const table *t)
 static void provide_column_masks(virtual_rows *v)
 {
     for (unsigned i = 0; i < v->schema->n_tables; i++)
-        if (virtual_wants(v, v->schema->tables[i]->keyspace))
+        if (virtual_wants_table(v, v->schema->tables[i]))
             put_masks(v, v->schema->tables[i]);
 }
 
@@ -321,7 +321,7 @@ static void provide_scylla_tables(virtual_rows *v)
 {
     for (unsigned i = 0; i < v->schema->n_tables; i++) {
         const table *t = v->schema->tables[i];
-        if (!t->options.capture.enabled || !virtual_wants(v, t->keyspace))
+        if (!t->options.capture.enabled || !virtual_wants_table(v, t))
             continue;
         const options cdc = cdc_options_map(&t->options.capture, v->a);
         const char **items = arena_array(v->a, const char *, 2 * cdc.n);

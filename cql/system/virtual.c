@@ -47,6 +47,25 @@ bool virtual_wants(const virtual_rows *v, const char *key)
     return !v->command->key.p || bytes_eq_str(v->command->key, key);
 }
 
+bool virtual_wants_table(const virtual_rows *v, const table *t)
+{
+    const read_command *c = v->command;
+    const bool wants_keyspace = virtual_wants(v, t->keyspace);
+    if (!wants_keyspace || !c->n_slices)
+        return wants_keyspace;
+    const bytes name = bytes_str(t->name);
+    buf before = {0}, after = {0};
+    clustering_encode_bound(&v->table->clustering, &name, 1, CK_BEFORE, &before);
+    clustering_encode_bound(&v->table->clustering, &name, 1, CK_AFTER, &after);
+    const clustering_slice *s = c->slices, *end = s + c->n_slices;
+    while (s < end && s->end.p && bytes_cmp(s->end, buf_view(&before)) <= 0)
+        s++;
+    const bool wanted = s < end && bytes_cmp(s->start, buf_view(&after)) < 0;
+    buf_done(&before);
+    buf_done(&after);
+    return wanted;
+}
+
 void virtual_double(virtual_rows *v, const char *column, double d)
 {
     virtual_bytes(v, column, arena_double(v->a, d));

@@ -42,6 +42,9 @@ void virtual_list(virtual_rows *v, const char *column, const char *const *items,
 
 /* Whether rows of this partition are asked, of tables whose key is one text. */
 bool virtual_wants(const virtual_rows *v, const char *key);
+/* Whether rows about a table are asked, where the key is its keyspace and the first clustering
+ * column its name. */
+bool virtual_wants_table(const virtual_rows *v, const table *t);
 
 typedef struct virtual_table {
     const char *keyspace, *name, *comment;

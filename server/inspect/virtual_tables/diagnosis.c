@@ -61,7 +61,7 @@ void co_fn fill_top_partitions(virtual_rows *v)
 {
     for (unsigned i = 0; i < v->schema->n_tables && v->result == 0; i++) {
         const table *t = v->schema->tables[i];
-        if (keyspace_is_system(t->keyspace) || !virtual_wants(v, t->keyspace))
+        if (keyspace_is_system(t->keyspace) || !virtual_wants_table(v, t))
             continue;
         put_partitions(v, t);
         v->result = request_checkpoint(&v->x->rq);

@@ -101,6 +101,8 @@ static void put_estimates(virtual_rows *v, const owned_ranges *local)
         const double owned = ring_ownership(v->ring, rep, v->ring->local);
         const owned_ranges primary = primary_ranges(v, rep);
         for (unsigned i = s->first[k]; i < s->first[k + 1]; i++) {
+            if (!virtual_wants_table(v, s->tables[i]))
+                continue;
             table_estimate estimate = estimate_of(v, s->tables[i], owned);
             put_ranges(v, ks->name, local ? "primary" : NULL, &primary, &estimate);
             if (local)

@@ -156,3 +156,17 @@ def test_extreme_writes_leave_the_table_readable(session, counts):
     session.execute(insert, ['x' * 65535, '\0' * 60000, '', '', 2 ** 63 - 1, 9999])
     session.execute("DELETE FROM system.size_estimates WHERE keyspace_name IN ()")
     assert ('x' * 65535, '\0' * 60000) in rows(session.execute('SELECT keyspace_name, table_name FROM system.size_estimates'))
+
+
+@pytest.mark.parametrize('of', ['system.size_estimates', 'system.table_estimates'])
+def test_tables_are_chosen_by_name(session, counts, of):
+    for name in 'estimate', 'estimated_too':
+        session.execute(f'CREATE TABLE IF NOT EXISTS {name} (k int PRIMARY KEY)')
+    ask = f"SELECT table_name, range_start FROM {of} WHERE keyspace_name = 'more'"
+    everything = rows(session.execute(ask))
+    for condition, holds in [("= 'estimated'", lambda x: x == 'estimated'), ("> 'estimate'", lambda x: x > 'estimate'),
+                             ("<= 'estimated'", lambda x: x <= 'estimated'),
+                             ("IN ('a', 'estimate', 'estimated_too')", lambda x: x in ('estimate', 'estimated_too'))]:
+        expected = [row for row in everything if holds(row[0])]
+        assert rows(session.execute(f'{ask} AND table_name {condition}')) == expected != []
+        assert rows(session.execute(f'{ask} AND table_name {condition} ORDER BY table_name DESC')) == expected[::-1]
