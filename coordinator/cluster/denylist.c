@@ -6,6 +6,7 @@
 #include "base/hex.h"
 #include "coordinator/cluster/versions.h"
 #include "model/key.h"
+#include "model/schema/key_print.h"
 
 typedef struct denylist {
     denied_keys *_Atomic keys; /* a reader may use the list until it suspends */
@@ -164,7 +165,8 @@ static size_t count_in_range(coordinator *c, request *rq, const table *t, const 
     return n - (n && !cmd->resume_clustering.p && denied_keys_has(list, t, from));
 }
 
-/* Sets the error for a denylisted partition. Cassandra prints its DecoratedKey after "0x". */
+/* Sets the error for a denylisted partition. Cassandra's sentence, which has the DecoratedKey after
+ * "0x", is followed by the key as text. */
 static int refuse_key(coordinator *c, request *rq, const table *t, bytes key, const char *action)
 {
     enum { SHOWN_BYTES = 64 };
@@ -173,9 +175,10 @@ static int refuse_key(coordinator *c, request *rq, const table *t, bytes key, co
     const bytes shown = bytes_of(key.p, key.n < SHOWN_BYTES ? key.n : SHOWN_BYTES);
     const bytes token = token_of(p, p == PARTITIONER_BYTE_ORDERED ? shown : key, room);
     return err_set(rq->err, ERR_INVALID,
-                   "Unable to %s denylisted partition [0xDecoratedKey(%s, %s%s)] in %s/%s", action,
-                   token_to_text(p, token, rq->arena), hex_text(rq->arena, "", shown),
-                   shown.n < key.n ? "..." : "", t->keyspace, t->name);
+                   "Unable to %s denylisted partition [0xDecoratedKey(%s, %s%s)] in %s/%s (%s)",
+                   action, token_to_text(p, token, rq->arena), hex_text(rq->arena, "", shown),
+                   shown.n < key.n ? "..." : "", t->keyspace, t->name,
+                   key_print_condition(rq->arena, t, key));
 }
 
 int denylist_check_key(coordinator *c, request *rq, const table *t, bytes key, denied_kind kind)

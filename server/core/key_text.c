@@ -5,37 +5,11 @@
 #include "model/key.h"
 #include "server/core/value_literal.h"
 
-/* conditions: with column names and quoted strings, as in a WHERE clause. */
-static const char *join(arena *a, const table *t, bytes key, bool conditions)
-{
-    bytes *parts = arena_array(a, bytes, t->n_partition);
-    const char *all = "";
-    if (partition_key_split(key, t->n_partition, parts) < 0)
-        return "?";
-    for (unsigned i = 0; i < t->n_partition; i++) {
-        const column *c = &t->partition_columns[i];
-        const char *value = type_to_text(a, c->type, parts[i], conditions);
-        all = conditions ? arena_printf(a, "%s%s%s = %s", all, i ? " AND " : "", c->name, value)
-                         : arena_printf(a, "%s%s%s", all, i ? ":" : "", value);
-    }
-    return all;
-}
-
-const char *key_text(arena *a, const table *t, bytes key)
-{
-    return join(a, t, key, false);
-}
-
 const char *key_text_logged(const config *c, arena *a, const schema *s, const table *t, bytes key)
 {
     bool is_shown =
         c->log_partition_keys && !masks_owner(s, t)->n_masked && !keyspace_is_system(t->keyspace);
-    return is_shown ? key_text(a, t, key) : "?";
-}
-
-const char *key_condition(arena *a, const table *t, bytes key)
-{
-    return join(a, t, key, true);
+    return is_shown ? key_print(a, t, key) : "?";
 }
 
 /* The state of a search for the ways to split a text into the columns of a partition key. */
@@ -43,7 +17,7 @@ typedef struct key_search {
     arena *arena;
     const table *table;
     bytes *parts;
-    bool is_exact; /* each value must be written as key_text would print it */
+    bool is_exact; /* each value must be written as key_print would print it */
     unsigned attempts, n_found;
     bytes found[2];
     err_info *err;

@@ -4,7 +4,7 @@
 #include "base/unicode.h"
 #include "coordinator/replicas/traffic.h"
 #include "cql/auth/access.h"
-#include "server/core/key_text.h"
+#include "model/schema/key_print.h"
 #include "storage/maintenance/survey.h"
 
 const char *partition_list_name(partition_list l)
@@ -22,7 +22,7 @@ const char *shown_key_text(const node *n, const request *rq, const schema *s, co
         return NULL;
     if (!key.p)
         return "(a key of more than 1 KiB)";
-    return unicode_valid_copy(rq->arena, bytes_str(key_text(rq->arena, t, key)));
+    return unicode_valid_copy(rq->arena, bytes_str(key_print(rq->arena, t, key)));
 }
 
 typedef struct survey_job {

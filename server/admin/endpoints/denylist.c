@@ -32,7 +32,7 @@ static json_t *key_json(admin_request *q, const denied_key *k)
     const bool has_text = t && is_key_of(t, k->key, &q->arena);
     return json_pack("{s:o, s:o, s:s, s:o*}", "keyspace", text_json(q, k->keyspace), "table",
                      text_json(q, k->table), "hex", hex_text(&q->arena, "", k->key), "key",
-                     has_text ? text_json(q, key_text(&q->arena, t, k->key)) : NULL);
+                     has_text ? text_json(q, key_print(&q->arena, t, k->key)) : NULL);
 }
 
 int co_fn admin_denylist(admin_request *q)

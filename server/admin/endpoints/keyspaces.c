@@ -1,7 +1,7 @@
 /* keyspaces.c: keyspaces and tables as the dashboard shows them. */
 #include "cql/schema/schema_text.h"
+#include "model/schema/key_print.h"
 #include "server/admin/endpoints/handlers.h"
-#include "server/core/key_text.h"
 #include "server/inspect/metrics/figures.h"
 #include "storage/maintenance/maintenance.h"
 
@@ -110,8 +110,8 @@ int co_fn admin_large_partitions(admin_request *q)
         qsort(found.p, found.n, sizeof *found.p, larger_first);
     json_t *list = request_answer_list(q, "partitions");
     for (unsigned i = 0; i < found.n && i < LISTED_MAX; i++)
-        json_array_append_new(list,
-                              json_pack("{s:s, s:I}", "key", key_text(&q->arena, t, found.p[i].key),
-                                        "bytes", (json_int_t)found.p[i].bytes));
+        json_array_append_new(list, json_pack("{s:s, s:I}", "key",
+                                              key_print(&q->arena, t, found.p[i].key), "bytes",
+                                              (json_int_t)found.p[i].bytes));
     return 0;
 }

@@ -77,7 +77,7 @@ static int parse_options(admin_request *q, sample_options *w)
 static const char *query_text(arena *a, const table *t, bytes key)
 {
     return arena_printf(a, "SELECT * FROM %s.%s%s%s", t->keyspace, t->name, key.p ? " WHERE " : "",
-                        key.p ? key_condition(a, t, key) : "");
+                        key.p ? key_print_condition(a, t, key) : "");
 }
 
 /* NULL: it was dropped meanwhile, or is of another keyspace. */
@@ -99,8 +99,8 @@ static json_t *kind_json(admin_request *q, const schema *s, const top_counts *al
         const table *t = table_of(s, c, w, &key);
         if (!t || !access_may_read(q, t->keyspace, t->name))
             continue;
-        const char *what =
-            kind == TRAFFIC_READ_TIME ? query_text(&q->arena, t, key) : key_text(&q->arena, t, key);
+        const char *what = kind == TRAFFIC_READ_TIME ? query_text(&q->arena, t, key)
+                                                     : key_print(&q->arena, t, key);
         json_array_append_new(
             list, json_pack("{s:s, s:s, s:I, s:I}", "table",
                             arena_printf(&q->arena, "%s.%s", t->keyspace, t->name), "value", what,

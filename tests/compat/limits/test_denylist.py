@@ -1,4 +1,4 @@
-"""The partition denylist. The messages are those of Cassandra 5.0."""
+"""The partition denylist. The messages begin as those of Cassandra 5.0."""
 import json
 
 import pytest
@@ -100,7 +100,7 @@ def test_refusals_cause_no_work(node, c):
     before, work_before = metrics(node), work()
     assert {refusal(c, text).rsplit('/', 1)[0] + '/' for text in READS + BOTH[1:]} == {f'Unable to read {PARTITION}'}
     assert {refusal(c, text).rsplit('/', 1)[0] + '/' for text in WRITES} == {f'Unable to write to {PARTITION}'}
-    assert refusal(c, BOTH[0]) == f'Unable to CAS write to {PARTITION}t'
+    assert refusal(c, BOTH[0]) == f'Unable to CAS write to {PARTITION}t (k = 1)'
     assert all(refusal(c, text) for text in RANGES)
     assert work() == work_before != {}
     names = [f'ilion_denylist_refusals_total{{operation="{kind}"}}' for kind in ('read', 'range', 'write')]
