@@ -1,4 +1,4 @@
-project('ilion', 'c',
+project('ilion', ['c', 'cpp'],
   version: files('VERSION'), license: 'Apache-2.0', meson_version: '>=1.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true',
                     'buildtype=debugoptimized', 'b_pie=true'])

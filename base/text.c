@@ -1,8 +1,5 @@
 #include "base/text.h"
 
-#include <float.h>
-#include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 void text_put_quoted(buf *out, bytes text, char quote)
@@ -55,50 +52,6 @@ bool text_to_int(const char *text, int least, int most, int *ret)
         return false;
     *ret = (int)n;
     return true;
-}
-
-/* "[-]d.ddde+xx" in Java's way: from 0.001 up to 10 million plain, else "d.ddE-x". */
-static void put_digits(buf *out, const char *s)
-{
-    char digits[32];
-    int n = 0, exponent = 0;
-    if (*s == '-')
-        buf_u8(out, (uint8_t)*s++);
-    for (; *s && *s != 'e'; s++)
-        if (*s != '.')
-            digits[n++] = *s;
-    if (*s)
-        exponent = atoi(s + 1);
-    while (n > 1 && digits[n - 1] == '0')
-        n--;
-    bool plain = exponent >= -3 && exponent < 7;
-    int before = plain ? exponent + 1 : 1; /* digits before the point */
-    if (before <= 0)
-        buf_put(out, "0.000", (size_t)(2 - before));
-    for (int i = 0; i < before; i++)
-        buf_u8(out, i < n ? (uint8_t)digits[i] : '0');
-    if (before > 0)
-        buf_u8(out, '.');
-    int from = before > 0 ? before : 0;
-    buf_put(out, n > from ? digits + from : "0", n > from ? (size_t)(n - from) : 1);
-    if (!plain)
-        buf_printf(out, "E%d", exponent);
-}
-
-void text_put_real(buf *out, double d, bool single)
-{
-    char s[40];
-    if (isnan(d) || isinf(d)) {
-        buf_str(out, isnan(d) ? "NaN" : d < 0 ? "-Infinity" : "Infinity");
-        return;
-    }
-    bool tiny = fabs(d) < (single ? (double)FLT_MIN : DBL_MIN); /* it has fewer digits */
-    for (int digits = tiny ? 2 : single ? 6 : 15;; digits++) {
-        snprintf(s, sizeof s, "%.*e", digits - 1, d);
-        if (single ? strtof(s, NULL) == (float)d : strtod(s, NULL) == d)
-            break;
-    }
-    put_digits(out, s);
 }
 
 void name_list_add(name_list *l, const char *name)

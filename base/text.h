@@ -19,9 +19,6 @@ bool text_is_among(const char *text, const char *const *list, size_t n);
 const char *text_short_class(const char *name);
 /* Whether all of the text is a decimal number, as strtol reads it, from least to most. */
 bool text_to_int(const char *text, int least, int most, int *ret);
-/* As Java prints a double, or a float if `single`: the fewest digits that read back as the same
- * number, and ".0" after a whole one. */
-void text_put_real(buf *out, double d, bool single);
 
 /* Names for a message, as in "a, b and 3 more". Set the first two fields. */
 typedef struct name_list {

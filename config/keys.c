@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/must.h"
+#include "base/real.h"
 #include "base/text.h"
 #include "config/internal.h"
 
@@ -181,7 +182,7 @@ static bool split_number(const char *text, double *ret_number, const char **ret_
         if (*p != '_' || n == 0)
             number[n++] = *p;
     number[n] = 0;
-    double value = strtod(number, &end);
+    double value = real_scan(number, false, &end);
     if (n == 0 || *end || n > 40)
         return false;
     *ret_number = value;

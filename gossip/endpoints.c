@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/must.h"
+#include "base/real.h"
 #include "gossip/members.h"
 
 /* ---- telling ---- */
@@ -193,7 +194,7 @@ static bool endpoint_of(const gossip *g, member *m, arena *a, endpoint *ret)
         .is_replacing = strstr(text_of(m, STATE_REPLACED, "", a), ",streaming"),
         .replaced = (int32_t)(strtoul(text_of(m, STATE_REPLACED, "0", a), NULL, 10) & INT32_MAX),
         .status = status_of(m),
-        .load_bytes = strtod(text_of(m, STATE_LOAD, "0", a), NULL),
+        .load_bytes = real_scan(text_of(m, STATE_LOAD, "0", a), false, NULL),
         .disk = disk_of(m),
         .generation = m->generation,
         .heartbeat = m->heartbeat,

@@ -67,7 +67,6 @@ sstable_tools = declare_dependency(link_with: sstable_tools_lib, dependencies: [
   include_directories: inc)
 sstablemetadata_exe = executable('sstablemetadata', 'sstable/metadata_main.c', 'sstable/histogram.c',
   include_directories: inc, dependencies: [sstable_tools], install: true, install_dir: program_dir)
-add_languages('cpp', native: false) # LevelDB's table reader has no C API
 sstableverify_exe = executable('sstableverify', 'sstable/verify_main.c', 'sstable/cross_check.c', 'sstable/leveldb_table.cc',
   include_directories: inc, dependencies: [sstable_tools, leveldb], install: true, install_dir: program_dir)
 sstablescrub_exe = executable('sstablescrub', 'sstable/scrub_main.c', include_directories: inc,

@@ -1,4 +1,5 @@
 /* Table options: a table of names, where they live and what values they may have. */
+#include "base/real.h"
 #include "cql/schema/ddl_foreign.h"
 #include "cql/statement/strict.h"
 #include "cql/terms/json.h"
@@ -74,7 +75,7 @@ static int set_table_number(ddl_step *s, const struct table_option *o, const ast
 {
     char *text = arena_str(s->rq->arena, t->value), *end;
     bool whole = o->kind == OPTION_INT;
-    double d = strtod(text, &end);
+    double d = real_scan(text, false, &end);
     if (*end || end == text ||
         (whole && (!(d >= INT32_MIN && d <= INT32_MAX) || strpbrk(text, ".eE"))))
         return err_set(s->rq->err, ERR_SYNTAX, "Invalid %s value %s for '%s'",

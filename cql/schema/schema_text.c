@@ -1,5 +1,6 @@
 /* schema_text.c: see schema_text.h. */
 #include "cql/schema/schema_text.h"
+#include "base/real.h"
 #include "model/schema/constraints.h"
 #include "model/schema/options/rate_limits.h"
 #include "model/schema/options/repair_options.h"
@@ -63,7 +64,7 @@ static void put_replication(buf *b, arena *a, options o)
 static const char *double_text(arena *a, double d)
 {
     char *s = arena_printf(a, "%.15g", d);
-    if (strtod(s, NULL) != d)
+    if (real_scan(s, false, NULL) != d)
         s = arena_printf(a, "%.17g", d);
     return strpbrk(s, ".en") ? s : arena_printf(a, "%s.0", s);
 }

@@ -2,6 +2,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/real.h"
 #include "cql/terms/decimals.h"
 #include "cql/terms/functions.h"
 #include "cql/terms/numbers.h"
@@ -87,7 +88,7 @@ static const char *number_text(double d, arena *a)
     }
     char *text = arena_printf(a, "%.1f", d);
     bool is_half = fmod(d, 0.25) == 0.125; /* printf would round it to the even digit */
-    if (strtod(text, NULL) != d)
+    if (real_scan(text, false, NULL) != d)
         text = arena_printf(a, "%.2Lf", d + (is_half ? 0.001L : 0));
     size_t n = strlen(text);
     while (text[n - 1] == '0')

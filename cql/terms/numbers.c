@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/real.h"
 #include "cql/terms/decimals.h"
 #include "model/type/bigint.h"
 
@@ -95,7 +96,7 @@ static double to_real(type_kind from, bytes v, arena *a)
     if (number_is_real(from))
         return get_real(v);
     if (number_is_big(from))
-        return strtod(type_to_text(a, type_native(from), v, false), NULL);
+        return real_scan(type_to_text(a, type_native(from), v, false), false, NULL);
     return (double)get_signed(v);
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/digits.h"
 #include "base/hex.h"
+#include "base/real.h"
 #include "base/text.h"
 #include "base/uuid.h"
 #include "model/type/bigint.h"
@@ -148,7 +149,7 @@ static void print_native(buf *out, const type *t, bytes v)
         return;
     case TYPE_FLOAT:
     case TYPE_DOUBLE:
-        text_put_real(out, get_real(v), v.n == 4);
+        real_put(out, get_real(v), v.n == 4);
         return;
     case TYPE_BOOLEAN:
         buf_str(out, v.p[0] ? "true" : "false");

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/hex.h"
+#include "base/real.h"
 #include "base/uuid.h"
 #include "model/type/bigint.h"
 #include "model/type/calendar.h"
@@ -143,17 +144,13 @@ static bool floating_from(arena *a, size_t size, bytes text, bytes *ret)
         return false;
     char *s = arena_str(a, text), *end = s;
     double d = 0;
-    float f;
     uint64_t bits = 0;
     uint32_t half = 0;
-    bool special = floating_special(s, &d);
-    if (!special && (strspn(s, "0123456789.eE+-") != text.n || text.n == 0))
+    if (strspn(s, "0123456789.eE+-") == text.n)
+        d = real_scan(s, size == 4, &end);
+    if ((*end || end == s) && !floating_special(s, &d))
         return false;
-    if (!special && size == 8)
-        d = strtod(s, &end);
-    f = special ? (float)d : size == 4 ? strtof(s, &end) : 0;
-    if (!special && (*end || end == s))
-        return false;
+    const float f = (float)d;
     if (size == 8) {
         memcpy(&bits, &d, 8);
         *ret = arena_be(a, double_canonical(bits), 8);

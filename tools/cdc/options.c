@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/real.h"
 #include "base/unicode.h"
 #include "model/cdc/streams.h"
 #include "model/type/type.h"
@@ -72,7 +73,7 @@ __attribute__((noreturn, format(printf, 1, 2))) static void refuse(const char *f
 static double number(const char *option, double least, double most)
 {
     char *end;
-    double n = strtod(optarg, &end);
+    double n = real_scan(optarg, false, &end);
     if (end == optarg || *end || !(n >= least && n <= most))
         refuse("%s must be a number from %g to %g, not '%s'", option, least, most, optarg);
     return n;

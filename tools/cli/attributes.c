@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/real.h"
 #include "base/text.h"
 #include "tools/cli/cell.h"
 #include "tools/cli/value.h"
@@ -83,7 +84,7 @@ static int read_number(cli *c, const tree_pair *p, double most, double *ret, err
 {
     const char *s = arena_str(&c->arena, p->value.text);
     char *end;
-    double d = strtod(s, &end);
+    double d = real_scan(s, false, &end);
     if (!*s || *end || !(d >= 0 && d <= most))
         return refuse(c, p, most == 1 ? "number from 0 to 1" : "number", e);
     *ret = d;

@@ -4,6 +4,7 @@
  * both are checked after each page, before its rows are used.
  */
 #include "base/clock.h"
+#include "base/real.h"
 #include "base/text.h"
 #include "base/unicode.h"
 #include "tools/migrate/layout.h"
@@ -42,7 +43,7 @@ static double validity_s(mask_check *x, const char *setting)
 {
     const char *value = side_setting(x->side, setting, &x->arena, &(err_info){0});
     char *unit = "";
-    double n = value && *value ? strtod(value, &unit) : DEFAULT_VALIDITY_S;
+    double n = value && *value ? real_scan(value, false, &unit) : DEFAULT_VALIDITY_S;
     return n * (!strcmp(unit, "ms") ? 0.001
                 : *unit == 'm'      ? 60
                 : *unit == 'h'      ? 3600

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/real.h"
 #include "base/text.h"
 
 const char *field_str(const json_t *o, const char *name)
@@ -84,7 +85,7 @@ void format_load(double size_bytes, char out[32])
 void format_double(double v, char out[40])
 {
     buf text = {0};
-    text_put_real(&text, v, false);
+    real_put(&text, v, false);
     snprintf(out, 40, "%.*s", (int)text.n, text.p);
     buf_done(&text);
 }

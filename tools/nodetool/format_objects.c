@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/must.h"
+#include "base/real.h"
 #include "base/text.h"
 #include "tools/nodetool/format.h"
 
@@ -85,7 +86,7 @@ static bool needs_quotes(const char *s)
     if (!*s || strchr(" -?:,[]{}#&*!|>'\"%@`~.+=<", *s) || strstr(s, ": ") || strstr(s, " #") ||
         strchr(": ", s[strlen(s) - 1]))
         return true;
-    (void)strtod(s, &end);
+    (void)real_scan(s, false, &end);
     return *s >= '0' && *s <= '9' && (!*end || !s[strspn(s, "0123456789_:.-Tb")]);
 }
 

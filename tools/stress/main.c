@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/must.h"
+#include "base/real.h"
 #include "base/version.h"
 #include "tools/stress/scaling.h"
 
@@ -93,7 +94,7 @@ static int parse_kind(const char *word, stress_kind *ret)
 static int parse_number(const char *text, double least, double most, double *ret)
 {
     char *end;
-    double v = strtod(text, &end);
+    double v = real_scan(text, false, &end);
     if (end == text || *end || !(v >= least && v <= most))
         return -1;
     *ret = v;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/real.h"
 
 /* An installation has it beside this program, and a build in server/. */
 static char *find_daemon(void)
@@ -77,7 +78,7 @@ static double read_seconds(const char *threads, long id)
     FILE *f = fopen(path, "re");
     if (!f)
         return 0;
-    double ns = fgets(text, sizeof text, f) ? strtod(text, NULL) : 0;
+    double ns = fgets(text, sizeof text, f) ? real_scan(text, false, NULL) : 0;
     fclose(f);
     return ns / 1e9;
 }

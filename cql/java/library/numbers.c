@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <unictype.h>
 
+#include "base/real.h"
 #include "cql/java/methods.h"
 
 /* intValue and the like */
@@ -67,7 +68,7 @@ value real_parse(const char *text, class_id id)
     bool named = strcmp(digits, "NaN") == 0 || strcmp(digits, "Infinity") == 0;
     if (!named && !strspn(digits, "0123456789."))
         return NIL;
-    double d = id == C_FLOAT ? strtof(text, &end) : strtod(text, &end);
+    double d = real_scan(text, id == C_FLOAT, &end);
     bool lacks_exponent = strpbrk(digits, "xX") && !strpbrk(digits, "pP");
     if (end == text || lacks_exponent || (*end && (end[1] || !strchr("fFdD", *end))))
         return NIL;

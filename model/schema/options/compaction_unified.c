@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/real.h"
 #include "base/text.h"
 #include "model/schema/options/option_values.h"
 
@@ -129,7 +130,7 @@ static int read_counts(options map, compaction_params *p, err_info *err)
 static int read_growth(const char *text, double *ret, err_info *err)
 {
     char *end;
-    double growth = strtod(text, &end);
+    double growth = real_scan(text, false, &end);
     if (end == text || (*end && strcmp(end, "%")))
         return err_set(err, ERR_CONFIG,
                        "sstable_growth is not a valid number between 0 and 1: For input string: "

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/buf.h"
+#include "base/real.h"
 #include "model/schema/schema_internal.h"
 #include "model/type/type.h"
 
@@ -36,7 +37,7 @@ bool option_real(const char *text, double *ret)
     char *end;
     if (!text[strspn(text, " \t")] || strspn(text, " \t0123456789.eE+-fFdD") != strlen(text))
         return false;
-    double d = strtod(text, &end);
+    double d = real_scan(text, false, &end);
     if (end == text || isinf(d))
         return false;
     end += *end && strchr("fFdD", *end);
@@ -129,7 +130,7 @@ bool option_size(const char *text, double *ret_bytes)
 {
     static const char prefixes[] = "KMGTPE";
     char *unit;
-    double n = strtod(text, &unit);
+    double n = real_scan(text, false, &unit);
     unit += *unit == ' ';
     const char *prefix = *unit ? strchr(prefixes, *unit == 'k' ? 'K' : *unit) : NULL;
     if (prefix) {

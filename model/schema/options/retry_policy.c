@@ -6,10 +6,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/real.h"
+
 static bool parse_threshold(const char *text, retry_threshold *ret)
 {
     char *end;
-    double value = strtod(text, &end);
+    double value = real_scan(text, false, &end);
     bool percentile = !strcasecmp(end, "p") || !strcasecmp(end, "percentile");
     *ret = (retry_threshold){percentile ? RETRY_PERCENTILE : RETRY_MS, value};
     return end != text && strspn(text, "0123456789.") == (size_t)(end - text) &&

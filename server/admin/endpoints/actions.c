@@ -1,6 +1,7 @@
 /* actions.c: what changes something. */
 #include <stdlib.h>
 
+#include "base/real.h"
 #include "server/admin/endpoints/handlers.h"
 #include "server/listen/listen.h"
 #include "server/membership/cluster.h"
@@ -122,7 +123,7 @@ int co_fn admin_trace_probability(admin_request *q)
 {
     const char *text = request_param(q, "probability");
     char *end = NULL;
-    double p = text ? strtod(text, &end) : -1;
+    double p = text ? real_scan(text, false, &end) : -1;
     if (!text || end == text || *end || !(p >= 0 && p <= 1))
         return err_set(&q->err, ERR_INVALID,
                        "Trace probability must be a number from 0 to 1, not '%s'",

@@ -2,6 +2,8 @@
 
 #include <math.h>
 
+#include "base/digits.h"
+#include "base/real.h"
 #include "base/unicode.h"
 
 /* The bucket of an estimated_histogram at which exposed bucket i ends. */
@@ -42,10 +44,39 @@ const char *expose_label(exposition *x, const char *labels, const char *name, co
     return buf_finish_str(&b, x->arena);
 }
 
+/* As "%.15g". Most values are counts. */
+static void put_number(buf *out, double value)
+{
+    if (!signbit(value) && value < 1e15 && value == (double)(uint64_t)value)
+        digits_put(out, (uint64_t)value, 1);
+    else
+        real_put_rounded(out, value, 15);
+}
+
 static void put_sample(exposition *x, const char *suffix, const char *labels, double value)
 {
-    buf_printf(x->out, *labels ? "%s%s{%s} %.15g\n" : "%s%s%s %.15g\n", x->name, suffix, labels,
-               value);
+    buf_str(x->out, x->name);
+    buf_str(x->out, suffix);
+    buf_str(x->out, *labels ? "{" : "");
+    buf_str(x->out, labels);
+    buf_str(x->out, *labels ? "} " : " ");
+    put_number(x->out, value);
+    buf_u8(x->out, '\n');
+}
+
+static void put_bucket(exposition *x, const char *labels, double limit, uint64_t count)
+{
+    buf_str(x->out, x->name);
+    buf_str(x->out, "_bucket{");
+    buf_str(x->out, labels);
+    buf_str(x->out, *labels ? ",le=\"" : "le=\"");
+    if (isinf(limit))
+        buf_str(x->out, "+Inf");
+    else
+        put_number(x->out, limit);
+    buf_str(x->out, "\"} ");
+    digits_put(x->out, count, 1);
+    buf_u8(x->out, '\n');
 }
 
 void expose_value(exposition *x, const char *labels, double value)
@@ -57,11 +88,9 @@ void expose_value(exposition *x, const char *labels, double value)
 void expose_latencies(exposition *x, const char *labels, const latency_histogram *h)
 {
     for (unsigned i = 0; i < LATENCY_BUCKETS; i++)
-        buf_printf(x->out, "%s_bucket{%s,le=\"%.15g\"} %llu\n", x->name, labels,
-                   (double)estimated_histogram_limit(last_bucket(i)) / 1e6,
-                   (unsigned long long)h->at_most[i]);
-    buf_printf(x->out, "%s_bucket{%s,le=\"+Inf\"} %llu\n", x->name, labels,
-               (unsigned long long)h->count);
+        put_bucket(x, labels, (double)estimated_histogram_limit(last_bucket(i)) / 1e6,
+                   h->at_most[i]);
+    put_bucket(x, labels, INFINITY, h->count);
     put_sample(x, "_sum", labels, (double)h->sum_us / 1e6);
     put_sample(x, "_count", labels, (double)h->count);
 }
@@ -83,11 +112,9 @@ void amount_histogram_add(amount_histogram *to, const estimated_histogram *h, ui
 
 void expose_amounts(exposition *x, const char *labels, const amount_histogram *h)
 {
-    for (unsigned i = 0; i < AMOUNT_BUCKETS; i++) {
-        const char *le = arena_printf(x->arena, "%llu", (unsigned long long)amount_limits[i]);
-        put_sample(x, "_bucket", expose_label(x, labels, "le", le), (double)h->at_most[i]);
-    }
-    put_sample(x, "_bucket", expose_label(x, labels, "le", "+Inf"), (double)h->count);
+    for (unsigned i = 0; i < AMOUNT_BUCKETS; i++)
+        put_bucket(x, labels, (double)amount_limits[i], h->at_most[i]);
+    put_bucket(x, labels, INFINITY, h->count);
     put_sample(x, "_sum", labels, (double)h->sum);
     put_sample(x, "_count", labels, (double)h->count);
 }

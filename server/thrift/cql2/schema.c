@@ -6,6 +6,7 @@
  */
 #include <strings.h>
 
+#include "base/real.h"
 #include "server/thrift/cql2/cql2.h"
 #include "server/thrift/schema/cf_def.h"
 
@@ -174,7 +175,7 @@ static int set_property(const cql2_run *q, const property *p, bytes value, thrif
         *(int32_t *)at = (int32_t)strtol(text, &end, 10);
         break;
     case PROPERTY_REAL:
-        *(double *)at = strtod(text, &end);
+        *(double *)at = real_scan(text, false, &end);
         break;
     case PROPERTY_BOOL:
         *(bool *)at = !strcasecmp(text, "true");

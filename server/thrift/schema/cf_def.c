@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/real.h"
 #include "model/schema/options/table_params.h"
 #include "server/thrift/schema/row_metadata.h"
 
@@ -106,7 +107,7 @@ static bytes retry_text(const char *s, arena *a)
     char *end;
     if (!s || !strcasecmp(s, "never") || !strcasecmp(s, "none"))
         return BYTES_LIT("NONE");
-    double percent = strtod(s, &end);
+    double percent = real_scan(s, false, &end);
     if (end == s || strcasecmp(end, "p"))
         return bytes_str(s);
     bool whole = percent == (double)(int)percent;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/real.h"
 #include "base/text.h"
 #include "model/schema/names.h"
 #include "model/schema/options/replication.h"
@@ -333,7 +334,7 @@ static const char *retry_of(bytes text, arena *a)
     char *end;
     if (!strcasecmp(s, "none"))
         return "NEVER";
-    double percent = strtod(s, &end);
+    double percent = real_scan(s, false, &end);
     return end != s && !strcasecmp(end, "percentile") ? arena_printf(a, "%gp", percent) : s;
 }
 

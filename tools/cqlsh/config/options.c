@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/real.h"
 #include "base/text.h"
 
 const options_shell options_shell_default = {.client = CLIENT_OPTIONS_DEFAULT,
@@ -104,7 +105,7 @@ int options_parse_number(const char *what, const char *s, int least, int most, i
 int options_parse_seconds(const char *what, const char *s, double *ret, err_info *e)
 {
     char *end;
-    double n = strtod(s, &end);
+    double n = real_scan(s, false, &end);
     if (!*s || *end || !(n > 0 && n < 1e6))
         return err_set(e, ERR_INVALID, "'%s' is not a valid %s.", s, what);
     *ret = n;

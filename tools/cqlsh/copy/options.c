@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/real.h"
 #include "tools/client/password_file.h"
 #include "tools/cqlsh/files.h"
 
@@ -81,7 +82,7 @@ static int set(const copy_option *o, option_kind kind, void *to, err_info *e)
     if (kind == INTEGER)
         *(int64_t *)to = strtoll(o->value, &end, 10);
     if (kind == DECIMAL)
-        *(double *)to = strtod(o->value, &end);
+        *(double *)to = real_scan(o->value, false, &end);
     return kind == IGNORED || (*o->value && !*end)
                ? 0
                : err_set(e, ERR_INVALID, "COPY: '%s' is not a valid number for %s", o->value,

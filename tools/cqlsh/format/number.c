@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/real.h"
+
 /* The digits that cqlsh shows: those before the point do not count, unless the number is so large
  * or small that it gets an exponent. */
 static int shown_digits(double v, int digits)
@@ -34,33 +36,21 @@ static int print_short(char *to, size_t room, double v, bool single)
     return 0;
 }
 
-/* The fewest digits that read back as the same number. */
-static int print_exact(char *to, size_t room, double v, bool single)
-{
-    int n = print_short(to, room, v, single);
-    if (n)
-        return n;
-    for (int digits = single ? 6 : 15; digits <= (single ? 9 : 17); digits++) {
-        n = snprintf(to, room, "%.*g", digits, v);
-        if (single ? strtof(to, NULL) == (float)v : strtod(to, NULL) == v)
-            break;
-    }
-    return n;
-}
-
 void number_put(buf *out, double v, const number_form *form)
 {
     char text[64];
-    int n;
+    buf digits = {0};
     if (isnan(v) || isinf(v)) {
         buf_str(out, isnan(v) ? "NaN" : v < 0 ? "-Infinity" : "Infinity");
         return;
     }
+    const int n = form->digits ? 0 : print_short(text, sizeof text, v, form->single);
     if (form->digits)
-        n = snprintf(text, sizeof text, "%.*g", shown_digits(v, form->digits), v);
-    else
-        n = print_exact(text, sizeof text, v, form->single);
-    number_put_digits(out, bytes_of(text, (size_t)n), form);
+        buf_printf(&digits, "%.*g", shown_digits(v, form->digits), v);
+    else if (!n)
+        real_put_exact(&digits, v, form->single);
+    number_put_digits(out, n ? bytes_of(text, (size_t)n) : buf_view(&digits), form);
+    buf_done(&digits);
 }
 
 void number_put_digits(buf *out, bytes d, const number_form *form)
