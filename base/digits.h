@@ -2,14 +2,23 @@
 #pragma once
 #include "base/buf.h"
 
-/* Appends at least `width` digits, which is at most 20. */
+/* Writes the last `width` digits, and returns their end. */
+static inline uint8_t *digits_write(uint8_t *to, uint64_t n, unsigned width)
+{
+    for (uint8_t *p = to + width; p > to; n /= 10)
+        *--p = (uint8_t)('0' + n % 10);
+    return to + width;
+}
+
+/* Appends at least `width` digits, which is not 0. */
 static inline void digits_put(buf *out, uint64_t n, unsigned width)
 {
-    char text[20], *const end = text + sizeof text, *p = end;
-    do
-        *--p = (char)('0' + n % 10);
-    while ((n /= 10) || p > end - width);
-    buf_put(out, p, (size_t)(end - p));
+    unsigned needed = 1;
+    for (uint64_t limit = 10; needed < 20 && n >= limit; limit *= 10)
+        needed++;
+    width = needed > width ? needed : width;
+    digits_write(buf_reserve(out, width), n, width);
+    out->n += width;
 }
 
 static inline void digits_put_signed(buf *out, int64_t n)

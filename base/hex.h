@@ -6,9 +6,9 @@
 /* The value of a digit; -1 for any other character. */
 static inline int hex_digit(uint8_t c)
 {
-    return c >= '0' && c <= '9'                 ? c - '0'
-           : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10
-                                                : -1;
+    const unsigned digit = c - (unsigned)'0', letter = (c | 32u) - 'a';
+    /* Without branches, which random digits would mislead. */
+    return (int)((digit < 10) * (digit + 1) + (letter < 6) * (letter + 11)) - 1;
 }
 
 /* Writes 2 * b.n digits and a NUL. Returns out. */

@@ -176,7 +176,7 @@ static bytes fold_name(json *j, bytes key)
         return bytes_of(key.p + 1, key.n - 2);
     uint8_t *p = arena_alloc(j->a, key.n + 1);
     for (size_t i = 0; i < key.n; i++)
-        p[i] = (uint8_t)tolower(key.p[i]);
+        p[i] = key.p[i] >= 'A' && key.p[i] <= 'Z' ? key.p[i] | 0x20 : key.p[i];
     return bytes_of(p, key.n);
 }
 
@@ -441,34 +441,38 @@ static int json_read_column(json *j, const table *t, bytes key, bytes *values)
     if (!col)
         return err_set(j->err, ERR_INVALID, "JSON values map contains unrecognized column: %.*s",
                        (int)key.n, key.p);
-    const uint8_t *from = j->r.p;
     int r = json_read_value(j, col->type, &values[col->ordinal]);
     if (r != ERR_INVALID || j->r.bad)
         return r;
-    j->r.p = from;
     snprintf(why, sizeof why, "%.290s", j->err ? j->err->text : "");
     return err_set(j->err, r, "Error decoding JSON value for %s: %s", col->name, why);
 }
 
+static int co_fn read_columns(json *j, const table *t, bytes *values)
+{
+    if (!json_take(j, '{'))
+        return json_malformed(j);
+    for (unsigned i = 0; !json_take(j, '}'); i++) {
+        bytes key;
+        if ((i && !json_take(j, ',')) || take_string(j, &key) < 0 || !json_take(j, ':'))
+            return json_malformed(j);
+        int r = json_read_column(j, t, key, values);
+        if (r < 0)
+            return r;
+    }
+    return json_peek(j) < 0 ? 0 : json_malformed(j);
+}
+
+/* A fault in the syntax is reported first, wherever it is. */
 int co_fn json_read_row(const request *rq, bytes text, const table *t, bytes *values)
 {
     err_info *err = rq->err;
     json j = {.r = reader_of(text), .a = rq->arena, .err = err, .rq = rq, .pace = &(pace){0}};
-    json whole = j;
-    if (take_null(&j) && json_peek(&j) < 0)
+    json whole = j, word = j;
+    if (take_null(&word) && json_peek(&word) < 0)
         return err_set(err, ERR_INVALID, "Got null for INSERT JSON values");
-    if (json_peek(&whole) != '{' || skip_value(&whole) < 0 || json_peek(&whole) >= 0)
+    int r = read_columns(&j, t, values);
+    if (r == ERR_INVALID && (j.r.bad || skip_value(&whole) < 0 || json_peek(&whole) >= 0))
         return not_a_map(text, err);
-    json_take(&j, '{');
-    for (unsigned i = 0; !json_take(&j, '}'); i++) {
-        bytes key;
-        if (i)
-            json_take(&j, ',');
-        take_string(&j, &key);
-        json_take(&j, ':');
-        int r = json_read_column(&j, t, key, values);
-        if (r < 0)
-            return j.r.bad ? not_a_map(text, err) : r;
-    }
-    return 0;
+    return r;
 }

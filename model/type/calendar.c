@@ -6,6 +6,9 @@
 #include "model/type/type_internal.h"
 #include "model/type/zone.h"
 
+#define YEAR_1 (-719162)            /* its first day */
+#define GREGORIAN_MARCH_0 (-719468) /* the first of March of year 0 */
+
 static const unsigned before_month[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
 
 static int64_t floor_div(int64_t a, int64_t b)
@@ -35,19 +38,23 @@ int64_t days_of_date(int64_t year, unsigned month, unsigned day)
     return days_of_year(year) + before_month[month - 1] + leap + day - 1;
 }
 
+/* Years begin in March here: the leap day is their last. */
+static void date_of_march_year(int64_t year, unsigned day, int64_t *ret_year, unsigned *ret_month,
+                               unsigned *ret_day)
+{
+    const unsigned m = (5 * day + 2) / 153;
+    *ret_year = year + (m >= 10);
+    *ret_month = m < 10 ? m + 3 : m - 9;
+    *ret_day = day - (153 * m + 2) / 5 + 1;
+}
+
+/* 400 years have 146097 days, and 4 years within a century 1461. */
 void date_of_days(int64_t days, int64_t *ret_year, unsigned *ret_month, unsigned *ret_day)
 {
-    int64_t y = 1970 + floor_div(days * 400, 146097); /* 400 years have 146097 days */
-    while (days_of_year(y) > days)
-        y--;
-    while (days_of_year(y + 1) <= days)
-        y++;
-    unsigned left = (unsigned)(days - days_of_year(y)), m = 1;
-    while (m < 12 && left >= before_month[m] + (m > 1 && is_leap(y)))
-        m++;
-    *ret_year = y;
-    *ret_month = m;
-    *ret_day = left - before_month[m - 1] - (m > 2 && is_leap(y)) + 1;
+    const int64_t quarters = 4 * (days - GREGORIAN_MARCH_0) + 3,
+                  century = floor_div(quarters, 146097);
+    const unsigned left = (unsigned)(quarters - century * 146097) | 3;
+    date_of_march_year(100 * century + left / 1461, left % 1461 / 4, ret_year, ret_month, ret_day);
 }
 
 /* ---- as it was counted at the time ---- */
@@ -55,7 +62,6 @@ void date_of_days(int64_t days, int64_t *ret_year, unsigned *ret_month, unsigned
 #define GREGORIAN_SINCE (-141427) /* 1582-10-15 */
 #define JULIAN_MARCH_0 (-719470)  /* the first of March of year 0 in the Julian calendar */
 
-/* Years begin in March here: the leap day is their last. */
 int64_t days_of_historical_date(int64_t year, unsigned month, unsigned day)
 {
     int64_t days = days_of_date(year, month, day);
@@ -74,10 +80,8 @@ void historical_date_of_days(int64_t days, int64_t *ret_year, unsigned *ret_mont
         return;
     }
     int64_t since = days - JULIAN_MARCH_0, y = floor_div(4 * since + 3, 1461);
-    unsigned left = (unsigned)(since - 365 * y - floor_div(y, 4)), m = (5 * left + 2) / 153;
-    *ret_year = y + (m >= 10);
-    *ret_month = m < 10 ? m + 3 : m - 9;
-    *ret_day = left - (153 * m + 2) / 5 + 1;
+    const unsigned left = (unsigned)(since - 365 * y - floor_div(y, 4));
+    date_of_march_year(y, left, ret_year, ret_month, ret_day);
 }
 
 /* A number of min..max digits. */
@@ -229,10 +233,12 @@ bool time_parse(bytes text, int64_t *ret_ns)
     return take_time(&r, false, ret_ns) && r.p == r.end;
 }
 
-static void put_field(buf *out, char before, int64_t n, unsigned width)
+static inline void put_field(buf *out, char before, int64_t n, unsigned width)
 {
-    buf_u8(out, (uint8_t)before);
-    digits_put(out, (uint64_t)n, width);
+    uint8_t *p = buf_reserve(out, 1 + width);
+    *p = (uint8_t)before;
+    digits_write(p + 1, (uint64_t)n, width);
+    out->n += 1 + width;
 }
 
 void date_print(buf *out, int64_t days)
@@ -240,7 +246,8 @@ void date_print(buf *out, int64_t days)
     int64_t y;
     unsigned m, d;
     date_of_days(days, &y, &m, &d);
-    buf_str(out, y < 0 ? "-" : y > 9999 ? "+" : "");
+    if (y < 0 || y > 9999)
+        buf_u8(out, y < 0 ? '-' : '+');
     digits_put(out, (uint64_t)(y < 0 ? -y : y), 4);
     put_field(out, '-', m, 2);
     put_field(out, '-', d, 2);
@@ -257,7 +264,7 @@ static void put_clock(buf *out, int64_t seconds)
 static void put_moment(buf *out, int64_t ms, char gap, const char *zone)
 {
     int64_t days = floor_div(ms, 86400000);
-    if (days < days_of_date(1, 1, 1)) {
+    if (days < YEAR_1) {
         buf_printf(out, "%lld", (long long)ms);
         return;
     }

@@ -103,14 +103,28 @@ void fixed_from_key(enum type_order order, const uint8_t *key, size_t n, uint8_t
     }
 }
 
+static int64_t integer_of(enum type_order order, const uint8_t *value, size_t n)
+{
+    const uint64_t v = n == 8   ? get_be64(value)
+                       : n == 4 ? (uint64_t)get_be32(value) << 32
+                       : n == 2 ? (uint64_t)get_be16(value) << 48
+                                : (uint64_t)value[0] << 56;
+    return (int64_t)(order == ORDER_SIGNED ? v : v ^ UINT64_C(1) << 63);
+}
+
 static int compare_fixed(const type *t, bytes a, bytes b)
 {
     uint8_t ka[16], kb[16];
     size_t n = type_infos[t->kind].size;
     if (a.n != n || b.n != n)
         return bytes_cmp(a, b);
-    fixed_to_key(type_orders[t->kind], a.p, n, ka);
-    fixed_to_key(type_orders[t->kind], b.p, n, kb);
+    const enum type_order order = type_orders[t->kind];
+    if (order == ORDER_SIGNED || order == ORDER_UNSIGNED) {
+        const int64_t x = integer_of(order, a.p, n), y = integer_of(order, b.p, n);
+        return (x > y) - (x < y);
+    }
+    fixed_to_key(order, a.p, n, ka);
+    fixed_to_key(order, b.p, n, kb);
     return memcmp(ka, kb, n);
 }
 
