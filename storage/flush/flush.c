@@ -108,14 +108,13 @@ static void least_segments(void *arg, uint64_t *ret)
     for (unsigned i = 0; i < n; i++)
         ret[i] = UINT64_MAX;
     for (storage_table *t = NULL; (t = table_next(s, t));) {
-        table_version *v = table_version_ref(t);
+        const table_version *v = t->version; /* only worker 0 changes it */
         for (unsigned k = 0; k < v->n_memtables; k++)
             for (unsigned i = 0; i < n; i++) {
                 uint64_t first = memtable_first_segment(v->memtables[k], i);
                 if (first && first < ret[i])
                     ret[i] = first;
             }
-        table_version_unref(v);
     }
 }
 
@@ -261,6 +260,7 @@ static int co_fn run_flush(storage *s, storage_table *t, const flush_observer *o
     atomic_fetch_sub(&f->pending, 1);
     atomic_store(&f->error, r);
     atomic_store(&t->flushing->error, r);
+    f->may_be_stuck |= r < 0;
     if (r == 0) {
         flush_forgive(t);
         f->hooks.flushed(s, t);

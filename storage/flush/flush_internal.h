@@ -47,7 +47,8 @@ struct flushing {
     flusher flusher;
     /* flush.c */
     flush_hooks hooks;
-    atomic_int error; /* the error of the last flush, or 0 */
+    atomic_int error;  /* the error of the last flush, or 0 */
+    bool may_be_stuck; /* false: no table has a flush error */
     uint64_t done;
     atomic_uint active, pending;
 };

@@ -73,9 +73,10 @@ static int64_t period_end(const storage_table *t)
 /* A table whose memtable_flush_period_in_ms has passed, or whose flush was requested. */
 static storage_table *overdue(storage *s)
 {
+    const int64_t now = env_mono_us(s->env);
     storage_table *t = NULL;
     while ((t = table_next(s, t)))
-        if (period_end(t) <= env_mono_us(s->env) && is_free(s, t))
+        if (period_end(t) <= now && is_free(s, t))
             break;
     return t;
 }

@@ -123,9 +123,15 @@ size_t pressure_of_table(storage *s, storage_table *t)
 
 void pressure_measure_stuck(storage *s)
 {
+    struct flushing *f = s->flushing;
     uint64_t n = 0;
+    if (!f->may_be_stuck)
+        return;
+    f->may_be_stuck = false;
     for (storage_table *t = NULL; (t = table_next(s, t));)
-        if (atomic_load_explicit(&t->flushing->error, memory_order_relaxed))
+        if (atomic_load_explicit(&t->flushing->error, memory_order_relaxed)) {
+            f->may_be_stuck = true;
             n += pressure_of_table(s, t);
-    atomic_store(&s->flushing->pressure.stuck, n);
+        }
+    atomic_store(&f->pressure.stuck, n);
 }

@@ -283,8 +283,8 @@ int64_t commitlog_durable_ms(const commitlog *l, env *e)
     return least_ms;
 }
 
-/* The greatest id per stream among the finished segments. */
-static void closed_horizon(commitlog *l, uint64_t *ret)
+/* The greatest id per stream among the finished segments. False: there are none. */
+static bool closed_horizon(commitlog *l, uint64_t *ret)
 {
     memset(ret, 0, (l->n_streams + 1) * sizeof *ret);
     pthread_mutex_lock(&l->lock);
@@ -293,7 +293,9 @@ static void closed_horizon(commitlog *l, uint64_t *ret)
         if (c->id > ret[c->stream])
             ret[c->stream] = c->id;
     }
+    const bool has_closed = l->closed.n > 0;
     pthread_mutex_unlock(&l->lock);
+    return has_closed;
 }
 
 typedef struct discard_job {
@@ -332,8 +334,10 @@ void commitlog_discard(commitlog *l, env *e, void (*needed)(void *arg, uint64_t 
     /* What is finished now was written by workers that had marked their memtables before; asking
      * who needs what after that misses nobody. */
     size_t n = l->n_streams + 1;
-    uint64_t *horizon = xmalloc(2 * n * sizeof *horizon), *least = horizon + n;
-    closed_horizon(l, horizon);
+    autofree uint64_t *horizon = xmalloc(2 * n * sizeof *horizon);
+    uint64_t *least = horizon + n;
+    if (!closed_horizon(l, horizon))
+        return;
     needed(arg, least);
     discard_job gone = {.log = l, .env = e};
     pthread_mutex_lock(&l->lock);
@@ -349,7 +353,6 @@ void commitlog_discard(commitlog *l, env *e, void (*needed)(void *arg, uint64_t 
     }
     l->closed.n = kept;
     pthread_mutex_unlock(&l->lock);
-    free(horizon);
     if (gone.gone.n)
         env_offload(e, POOL_FLUSH, do_discard, &gone);
     vec_done(&gone.gone);
