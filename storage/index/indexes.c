@@ -14,7 +14,7 @@ void co_fn storage_set_indexers(storage *s, const uuid *table, indexer *const *a
     for (unsigned i = 0; i < n; i++)
         bases[i] = &all[i]->base;
     bool are_new = t->has_declared_indexers;
-    table_set_indexers(t, all, n);
+    table_set_indexers(t, INDEXERS_OF_TERMS, all, n);
     attached_declare(s, t, &(index_declaration){&terms_kind, bases, n, are_new});
     for (unsigned i = 0; i < n; i++)
         if (!memtable_is_indexed_by(t->version->memtables[0], bases[i]))

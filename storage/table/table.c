@@ -192,15 +192,23 @@ void table_push_memtable(storage *s, storage_table *t)
 
 /* ---- what is known of a table ---- */
 
-void table_set_indexers(storage_table *t, indexer *const *all, unsigned n)
+void table_set_indexers(storage_table *t, indexer_kind kind, indexer *const *all, unsigned n)
 {
+    const bool of_terms = kind == INDEXERS_OF_TERMS;
+    __typeof__(t->indexers) fresh = {0};
+    for (size_t i = 0; !of_terms && i < t->n_term_indexers; i++)
+        vec_push(&fresh, t->indexers.p[i]);
     for (unsigned i = 0; i < n; i++)
-        storage_index_ref(&all[i]->base);
+        vec_push(&fresh, all[i]);
+    for (size_t i = t->n_term_indexers; of_terms && i < t->indexers.n; i++)
+        vec_push(&fresh, t->indexers.p[i]);
+    for (size_t i = 0; i < fresh.n; i++)
+        storage_index_ref(&fresh.p[i]->base);
     release_indexers(t);
-    for (unsigned i = 0; i < n; i++)
-        vec_push(&t->indexers, all[i]);
-    t->has_declared_indexers = true;
-    memtable_set_indexers(t->version->memtables[0], all, n);
+    t->indexers = fresh;
+    t->n_term_indexers = of_terms ? n : t->n_term_indexers;
+    t->has_declared_indexers |= of_terms;
+    memtable_set_indexers(t->version->memtables[0], fresh.p, (unsigned)fresh.n);
 }
 
 void table_set_options(storage_table *t, const storage_table_options *o)

@@ -74,7 +74,8 @@ typedef struct storage_table {
     struct table_compaction *compaction;
     struct table_attached *_Atomic attached; /* NULL: it has never had an index */
     vec(indexer *) indexers;                 /* references, for new memtables; worker 0 */
-    bool has_declared_indexers, has_graphs;  /* worker 0 */
+    unsigned n_term_indexers; /* the first of them; the others make the codes of vectors */
+    bool has_declared_indexers, has_graphs; /* worker 0 */
 } storage_table;
 
 /* These hooks create and free the state that higher layers keep for each table. It is created with
@@ -149,8 +150,9 @@ void table_push_memtable(storage *s, storage_table *t);
 
 /* ---- its options and state ---- */
 void table_set_options(storage_table *t, const storage_table_options *o);
-/* Worker 0: the indexes that its memtables keep from now on. */
-void table_set_indexers(storage_table *t, indexer *const *all, unsigned n);
+/* Worker 0: the indexes of one kind that its memtables keep from now on. */
+typedef enum indexer_kind { INDEXERS_OF_TERMS, INDEXERS_OF_CODES } indexer_kind;
+void table_set_indexers(storage_table *t, indexer_kind kind, indexer *const *all, unsigned n);
 /* Sets whether the table with this id refuses writes. The table need not be in memory. */
 void table_set_dropped(storage *s, const uuid *id, bool dropped);
 bool table_is_dropped(storage *s, const uuid *id); /* any thread */

@@ -7,8 +7,6 @@
 #include "storage/vector/vector_scan.h"
 
 enum { ACTIONS_PER_STEP = 256, ACTIONS_PER_PAUSE = 4, SEGMENT_VECTORS_MAX = 1 << 20 };
-/* Below this dimension the edges take most of a node, and codes would save little. */
-enum { CODES_DIMENSION_MIN = 32 };
 /* Codes cannot tell vectors apart that are closer than CROWD_ERRORS times their rounding error.
  * Floats are used if CROWDED_MAX of the first SAMPLES vectors have CROWD_SIZE such neighbors. */
 enum { SAMPLES = 32, CROWD_ERRORS = 16, CROWD_SIZE = 32, CROWDED_MAX = 4 };
@@ -214,13 +212,11 @@ uint64_t graph_build_estimate_size(const graph_build_options *o)
 graph_build *graph_build_new(const graph_build_options *o)
 {
     graph_build *b = xzalloc(sizeof *b);
-    uint32_t dimension = o->index.dimension;
     graph_source source = {o->index, sstable_fingerprint(o->sstable)};
     b->o = *o;
     b->action = begin_file;
     b->unnamed = xprintf("%s" SSTABLE_UNNAMED, o->path);
-    b->segment.format =
-        node_format_of(&o->index, dimension >= CODES_DIMENSION_MIN && dimension < CODES_MAX);
+    b->segment.format = node_format_of(&o->index, node_can_have_codes(&o->index));
     records_init(&b->samples, b->segment.format.size);
     vector_scan_init(&b->scan, o->partitioner, &o->index);
     graph_footer_begin(&b->footer, &source);

@@ -3,6 +3,7 @@
 
 #include "storage/files/files.h"
 #include "storage/vector/graph_build.h"
+#include "storage/vector/memtable_codes.h"
 
 enum { DIMENSION_MAX = 1 << 28 }; /* no mutation can hold such a vector, and no node */
 enum { IDLE_US = 60000000 };
@@ -12,7 +13,7 @@ typedef struct graph_index {
     vector_index vector;
 } graph_index;
 
-static storage_index identify(const vector_index *index)
+storage_index graphs_identify(const vector_index *index)
 {
     return (storage_index){.number = index->column,
                            .definition = (uint64_t)index->dimension << 8 | index->similarity};
@@ -20,7 +21,7 @@ static storage_index identify(const vector_index *index)
 
 graph_file *graphs_find(const sstable *of, const vector_index *index)
 {
-    storage_index identity = identify(index);
+    storage_index identity = graphs_identify(index);
     return (graph_file *)attached_find(of, &graph_kind, &identity);
 }
 
@@ -102,10 +103,22 @@ static void free_index(storage_index *x)
 static storage_index *new_index(const vector_index *vector)
 {
     graph_index *x = xmalloc(sizeof *x);
-    *x = (graph_index){identify(vector), *vector};
+    *x = (graph_index){graphs_identify(vector), *vector};
     x->base.refs = 1;
     x->base.free = free_index;
     return &x->base;
+}
+
+static void set_codes_indexers(storage_table *t, const vector_index *indexes, unsigned n)
+{
+    vec(indexer *) all = {0};
+    for (unsigned i = 0; i < n; i++)
+        if (node_can_have_codes(&indexes[i]))
+            vec_push(&all, codes_indexer_new(&indexes[i]));
+    table_set_indexers(t, INDEXERS_OF_CODES, all.p, (unsigned)all.n);
+    for (size_t i = 0; i < all.n; i++)
+        storage_index_unref(&all.p[i]->base);
+    vec_done(&all);
 }
 
 void co_fn storage_set_vector_indexes(storage *s, const uuid *table, const vector_index *indexes,
@@ -117,6 +130,7 @@ void co_fn storage_set_vector_indexes(storage *s, const uuid *table, const vecto
         if (indexes[i].dimension < DIMENSION_MAX)
             vec_push(&all, new_index(&indexes[i]));
     t->has_graphs = all.n > 0;
+    set_codes_indexers(t, indexes, n);
     attached_declare(s, t, &(index_declaration){&graph_kind, all.p, (unsigned)all.n});
     for (size_t i = 0; i < all.n; i++)
         storage_index_unref(all.p[i]);

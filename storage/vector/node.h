@@ -8,7 +8,7 @@
 #pragma once
 #include "storage/vector/vector.h"
 
-enum { NODE_EDGES_MAX = 31 };
+enum { NODE_EDGES_MAX = 31, CODES_DIMENSION_MIN = 32 };
 
 typedef struct graph_node {
     uint32_t checksum;
@@ -36,7 +36,11 @@ typedef struct node_format {
     uint32_t edges_offset, size; /* bytes */
 } node_format;
 
-/* Codes need a dimension below CODES_MAX. */
+/* In short vectors the edges take most of a node, and codes would save little. */
+static inline bool node_can_have_codes(const vector_index *index)
+{
+    return index->dimension >= CODES_DIMENSION_MIN && index->dimension < CODES_MAX;
+}
 node_format node_format_of(const vector_index *index, bool has_codes);
 
 static inline node_edges *node_edges_of(const node_format *f, const graph_node *x)

@@ -9,6 +9,7 @@
 #include "base/map.h"
 #include "storage/core/failure.h"
 #include "storage/vector/graphs.h"
+#include "storage/vector/memtable_codes.h"
 #include "storage/vector/vector_scan.h"
 
 /* The first width for up to COUNT_USUAL rows. A segment supplies it by a walk of its own width. */
@@ -66,29 +67,40 @@ static bool ranges_touch(const vector_query *q, bytes first, bytes last)
     return low < q->n_ranges && bytes_cmp(q->ranges[low].from, last) <= 0;
 }
 
+static const graph_node *query_node(search *x, const node_format *f)
+{
+    graph_node **query = &x->query[f->has_codes];
+    if (!*query) {
+        *query = arena_alloc(&x->arena, f->size);
+        node_encode(f, x->q->vector, *query);
+    }
+    return *query;
+}
+
 /* ---- a source without a graph ---- */
 
-static void offer_entry(search *x, source *from, const vector_scan *v)
+static void offer_key(source *from, bytes key, float score)
 {
-    const vector_index *index = &x->q->index;
     ranking *best = &from->candidates;
-    float score = similarity_score(index->similarity, x->q->vector, v->vector, index->dimension);
     uint32_t id = best->n < from->width ? (uint32_t)best->n : best->p[0].id;
     if (!ranking_offer(best, from->width, (ranked){-score, id}))
         return;
     if (id == from->keys.n)
         vec_push(&from->keys, (buf){0});
     from->keys.p[id].n = 0;
-    buf_bytes(&from->keys.p[id], v->scan.key);
+    buf_bytes(&from->keys.p[id], key);
 }
 
 static int co_fn scan_range(search *x, source *from, vector_scan *v, const key_range *range)
 {
+    const vector_index *index = &x->q->index;
     int r = vector_scan_seek(v, range->from.p ? range->from : BYTES_EMPTY, x->rq->err);
     while (r == 0 && v->scan.valid && is_before_end(v->scan.key, range)) {
         x->scanned += from->memtable == x->version->memtables[0];
         if (v->has_vector)
-            offer_entry(x, from, v);
+            offer_key(
+                from, v->scan.key,
+                similarity_score(index->similarity, x->q->vector, v->vector, index->dimension));
         r = walk_pace(&x->walk);
         if (r == 0)
             r = vector_scan_next(v, x->rq->err);
@@ -114,17 +126,57 @@ static int co_fn scan_entries(search *x, source *from)
     return r;
 }
 
+/* ---- the codes of a memtable ---- */
+
+static bool touches_stripe(const vector_query *q, const memtable *m, unsigned stripe)
+{
+    const uint8_t first = memtable_stripe_start(m, stripe),
+                  next = memtable_stripe_start(m, stripe + 1);
+    return stripe + 1 == m->n_stripes ||
+           ranges_touch(q, bytes_of(&first, stripe > 0), bytes_of(&next, 1));
+}
+
+/* Codes are not in key order, so the rows of a partition are found sooner by a scan. */
+static bool suits_codes(const vector_query *q, const source *from)
+{
+    return from->memtable && node_can_have_codes(&q->index) && q->n_ranges &&
+           (!q->ranges->from.p || !q->ranges->to.p ||
+            key_head(q->ranges->from, 0) != key_head(q->ranges->to, 0));
+}
+
+/* Gives up where codes are missing, or most are those of overwritten vectors. */
+static int co_fn scan_codes(search *x, source *from)
+{
+    memtable *m = from->memtable;
+    const size_t most = 2 * memtable_count(m).rows;
+    size_t n = 0;
+    int r = 0;
+    codes_scan c;
+    codes_scan_init(&c, m, &x->q->index, &x->arena);
+    const graph_node *query = query_node(x, &c.format);
+    for (unsigned stripe = 0; r == 0 && stripe < m->n_stripes; stripe++) {
+        if (!touches_stripe(x->q, m, stripe))
+            continue;
+        for (codes_scan_enter(&c, stripe); r == 0 && n <= most && codes_scan_next(&c); n++) {
+            if (ranges_touch(x->q, c.key, c.key))
+                offer_key(from, c.key, node_best_score(&c.format, query, c.node, true));
+            r = walk_pace(&x->walk);
+        }
+    }
+    x->scanned += m == x->version->memtables[0] ? n : 0;
+    if (c.is_incomplete || n > most)
+        from->candidates.n = 0;
+    else
+        from->complete = from->candidates.n < from->width;
+    return r;
+}
+
 /* ---- a segment of a graph ---- */
 
 static void enter_segment(search *x, const graph_segment *g)
 {
-    graph_node **query = &x->query[g->format.has_codes];
-    if (!*query) {
-        *query = arena_alloc(&x->arena, g->format.size);
-        node_encode(&g->format, x->q->vector, *query);
-    }
     x->walk.segment = g;
-    x->walk.query = *query;
+    x->walk.query = query_node(x, &g->format);
 }
 
 /* The number of nodes whose keys are less than `key`. */
@@ -248,9 +300,12 @@ static int replace_if_damaged(search *x, const source *from, int result)
 static int co_fn widen(search *x, source *from)
 {
     size_t more = x->q->count > COUNT_USUAL ? x->q->count - COUNT_USUAL : 0;
-    from->width = from->width ? WIDTH_GROWTH * from->width : WIDTH_USUAL + more;
+    /* Codes give loose bounds, so they supply more. If that is too few, they may be too coarse. */
+    const bool by_codes = !from->width && suits_codes(x->q, from);
+    from->width = from->width ? WIDTH_GROWTH * from->width
+                              : (by_codes ? WIDTH_GROWTH : 1) * (WIDTH_USUAL + more);
     from->candidates.n = from->taken = 0;
-    int r = from->file ? search_segment(x, from) : scan_entries(x, from);
+    int r = from->file ? search_segment(x, from) : (by_codes ? scan_codes : scan_entries)(x, from);
     ranking_sort(&from->candidates);
     return r < 0 ? replace_if_damaged(x, from, r) : 0;
 }

@@ -351,6 +351,44 @@ static void stale_rows(void **state)
     run_small(1, 3000, stale_main);
 }
 
+/* Rows are checked beyond the K best only where the bounds come from codes. */
+static void unflushed_main(void *arg)
+{
+    world *w = arg;
+    const key_range parts[] = {{BYTES_LIT("\x08"), BYTES_LIT("\x10")},
+                               {BYTES_LIT("\x7f\xf0"), BYTES_LIT("\xc1")}};
+    start(w);
+    write_rows(w, 0, w->rows);
+    unsigned checks = 0;
+    for (unsigned i = 0; i < 5; i++, checks += w->checks)
+        check(recall(w, 1) == 1);
+    check(w->shape != NOISE || (checks > 5 * K && checks < 5 * 4 * K));
+    w->ranges = parts;
+    w->n_ranges = ARRAY_LEN(parts);
+    for (unsigned i = 0; i < 3; i++) { /* until most codes are those of overwritten vectors */
+        check(recall(w, 2) == 1);
+        write_rows(w, 0, w->rows * 9 / 10);
+    }
+    w->ranges = &EVERYTHING;
+    w->n_ranges = 1;
+    check(recall(w, 2) == 1);
+    w->index.similarity = (w->index.similarity + 1) % 3; /* this index has no codes */
+    storage_set_vector_indexes(w->n.s, &TABLE, &w->index, 1);
+    write_rows(w, 0, 5);
+    check(recall(w, 2) == 1);
+}
+
+static void unflushed_rows_are_found_exactly(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 3 * SHAPES_N; i++) {
+        world w;
+        world_init(&w, i + 1, (vector_index){COLUMN, 33, i % 3}, i / 3 == NOISE ? 1500 : 300);
+        w.shape = i / 3;
+        run(&w, unflushed_main);
+    }
+}
+
 static void odd_main(void *arg)
 {
     world *w = arg;
@@ -638,6 +676,7 @@ TEST_MAIN()
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(recall_of_shapes),
         cmocka_unit_test(stale_rows),
+        cmocka_unit_test(unflushed_rows_are_found_exactly),
         cmocka_unit_test(odd_values),
         cmocka_unit_test(widest_columns),
         cmocka_unit_test(searched_memtable_is_flushed),
