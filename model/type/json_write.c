@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/must.h"
+#include "base/real.h"
 #include "base/unicode.h"
 #include "model/type/calendar.h"
 
@@ -111,11 +112,11 @@ static void put_elements(json_writer *w, const type *t, bytes value)
     it.nulls = t->kind == TYPE_LIST;
     buf_u8(out, object ? '{' : '[');
     for (unsigned i = 0; w->result == 0 && elements_next(&it, &item); i++) {
-        const type *of = t->args[it.fields ? i : i % t->n_args];
+        const type *of = t->args[it.fields ? i : t->kind == TYPE_MAP ? i % 2 : 0];
         bool key = t->kind == TYPE_MAP && i % 2 == 0;
         size_t before = out->n;
         if (i)
-            buf_str(out, t->kind == TYPE_MAP && !key ? ": " : ", ");
+            buf_put(out, t->kind == TYPE_MAP && !key ? ": " : ", ", 2);
         if (t->kind == TYPE_UDT) {
             json_write_name(out, t->fields[i]);
             buf_str(out, ": ");
@@ -136,23 +137,32 @@ static bool is_number(type_kind k)
            k == TYPE_TINYINT || k == TYPE_BOOLEAN;
 }
 
-/* Values whose text needs no escape. JSON has no NaN and no infinities. */
-static void put_literal(json_writer *w, const type *t, bytes value)
+/* Values whose text needs no escape. */
+static void put_literal(json_writer *w, const type *t, bytes value, bool quoted)
 {
     buf *out = w->out;
     const size_t start = out->n;
-    const bool is_real = t->kind == TYPE_FLOAT || t->kind == TYPE_DOUBLE;
-    const bool is_finite =
-        !is_real || value.n != (t->kind == TYPE_FLOAT ? 4 : 8) || isfinite(get_real(value));
-    const char *quote = is_number(t->kind) && value.n && is_finite ? "" : "\"";
-    if (!is_finite && !w->names_non_finite) {
-        buf_str(out, "null");
-        return;
-    }
-    buf_str(out, quote);
+    if (quoted)
+        buf_u8(out, '"');
     type_print(out, t, value, false);
-    buf_str(out, quote);
+    if (quoted)
+        buf_u8(out, '"');
     count_written(w, out->n - start);
+}
+
+/* JSON has no NaN and no infinities. */
+static void put_real(json_writer *w, const type *t, bytes value)
+{
+    const double d = get_real(value);
+    const size_t start = w->out->n;
+    if (isfinite(d)) {
+        real_put(w->out, d, t->kind == TYPE_FLOAT);
+        count_written(w, w->out->n - start);
+    } else if (w->names_non_finite) {
+        put_literal(w, t, value, true);
+    } else {
+        buf_str(w->out, "null");
+    }
 }
 
 void json_writer_put(json_writer *w, const type *t, bytes value)
@@ -176,8 +186,10 @@ void json_writer_put(json_writer *w, const type *t, bytes value)
         buf_u8(out, '"');
         return;
     }
-    if (is_number(t->kind) || t->kind == TYPE_UUID || t->kind == TYPE_TIMEUUID)
-        put_literal(w, t, value);
+    if ((t->kind == TYPE_FLOAT && value.n == 4) || (t->kind == TYPE_DOUBLE && value.n == 8))
+        put_real(w, t, value);
+    else if (is_number(t->kind) || t->kind == TYPE_UUID || t->kind == TYPE_TIMEUUID)
+        put_literal(w, t, value, !is_number(t->kind) || !value.n);
     else
         put_string(w, bytes_str(type_to_text(w->arena, t, value, false)));
 }
