@@ -109,3 +109,26 @@ def test_a_frozen_user_type_with_a_collection_fits_a_function(make_node):
         assert session.execute('SELECT same(v) FROM t').one()[0] is None
         session.execute('ALTER TABLE t ALTER v MASKED WITH same()')
         session.execute('DROP FUNCTION same(address)')
+
+
+def test_each_group_has_its_own_collection(node):
+    with connected(node) as session:
+        keyspace_of(session, 'tallies')
+        session.execute('CREATE TABLE tallies.t (k int, g int, c int, word text, PRIMARY KEY (k, g, c))')
+        session.execute("CREATE FUNCTION tallies.tally(s map<text, int>, w text) CALLED ON NULL INPUT RETURNS map<text, int> "
+                        "LANGUAGE java AS 's.put(w, s.getOrDefault(w, 0) + 1); return s;'")
+        session.execute("CREATE FUNCTION tallies.shown(s map<text, int>) CALLED ON NULL INPUT RETURNS text "
+                        "LANGUAGE java AS 'return s.toString();'")
+        session.execute("CREATE AGGREGATE tallies.histogram(text) SFUNC tally STYPE map<text, int> FINALFUNC shown "
+                        "INITCOND {'w0': 100}")
+        groups = [[f'w{c * 7 % 90}' for c in range(n)] for n in (200, 1, 2, 150)]
+        insert = session.prepare('INSERT INTO tallies.t (k, g, c, word) VALUES (0, ?, ?, ?)')
+        execute_concurrent_with_args(session, insert, [(g, *x) for g, words in enumerate(groups) for x in enumerate(words)])
+        expected = ['{' + ', '.join(f'{w}={words.count(w) + 100 * (w == "w0")}' for w in sorted(set(words))) + '}'
+                    for words in groups]
+        ask = 'SELECT tallies.histogram(word), tallies.histogram(word) FROM tallies.t WHERE k = 0 GROUP BY g'
+        for size in 3, 5000:
+            assert [tuple(row) for row in session.execute(SimpleStatement(ask, fetch_size=size))] == [(x, x) for x in expected]
+        session.execute('DELETE word FROM tallies.t WHERE k = 0 AND g = 3 AND c = 77')
+        with pytest.raises(FunctionFailure, match='NullPointerException'):
+            session.execute(ask)

@@ -348,11 +348,29 @@ static void instants(void **state)
     }
 }
 
+static void test_days_and_dates_agree(void **state)
+{
+    (void)state;
+    for (int64_t days = -900000; days < 110000000000; days += days < 200000 ? 1 : days / 1000) {
+        int64_t year;
+        unsigned month, day;
+        date_of_days(days, &year, &month, &day);
+        assert_in_range(month, 1, 12);
+        assert_int_equal(days_of_date(year, month, day), days);
+        assert_true(day > 0 && days < days_of_date(year + month / 12, month % 12 + 1, 1));
+    }
+}
+
 TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(accepted), cmocka_unit_test(refused), cmocka_unit_test(round_trip),
-        cmocka_unit_test(nested),   cmocka_unit_test(prints),  cmocka_unit_test(test_composite),
+        cmocka_unit_test(test_days_and_dates_agree),
+        cmocka_unit_test(accepted),
+        cmocka_unit_test(refused),
+        cmocka_unit_test(round_trip),
+        cmocka_unit_test(nested),
+        cmocka_unit_test(prints),
+        cmocka_unit_test(test_composite),
         cmocka_unit_test(instants),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
