@@ -2,6 +2,10 @@
 
 #include <charconv>
 
+#ifndef __cpp_lib_to_chars
+#error "Ilion needs the C++ library of GCC 11 or later"
+#endif
+
 static const std::chars_format formats[] = {std::chars_format::fixed, std::chars_format::scientific,
                                             std::chars_format::general};
 
