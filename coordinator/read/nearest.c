@@ -52,8 +52,8 @@ static bool co_fn passes_restrictions(search *x, const partition *p, const row *
 {
     const nearest_request *q = x->q;
     const row *indexed = x->index && x->index->column->kind == COLUMN_STATIC ? p->static_row : r;
-    if (x->index && !index_search_matches(q->table, x->index, &x->clause, p->key, indexed,
-                                          x->cmd.rows.now_s, &x->scratch))
+    searched_row searched = {q->table, p->key, indexed, x->cmd.rows.now_s, &x->scratch};
+    if (x->index && !index_search_matches(x->index, &x->clause, &searched))
         return false;
     return !q->filter || q->filter(q->arg, p, r, &x->scratch);
 }

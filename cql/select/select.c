@@ -610,7 +610,7 @@ static int co_fn select_at(exec *x, const select_plan *p, consistency cl, cql_re
 /* The general path: any number of partitions, rows and pages. */
 static int co_fn select_rows(exec *x, const select_plan *p, cql_result *ret)
 {
-    selection s = {.x = x, .p = p, .scratch = p->aggregate || p->grouped || p->where.n_filters};
+    selection s = {.x = x, .p = p, .scratch = p->aggregate || p->grouped};
     int r = selection_begin(&s);
     if (r == 0 && s.at.n_keys > 1 && s.at.key_at < s.at.n_keys && !x->transaction)
         r = coordinator_check_keys(x->q->c, &x->rq, p->table, s.at.keys + s.at.key_at,

@@ -220,6 +220,8 @@ int selection_begin(selection *s)
         s->states = arena_array(x->rq.arena, aggregate_state, p->n_slots + 1);
         s->firsts = arena_array(x->rq.arena, bytes, p->n_columns + 1);
     }
-    s->n_filters = p->where.n_filters;
-    return s->n_filters ? filters_bind(&p->where, x, &s->filters) : 0;
+    if (p->where.n_filters || p->where.index)
+        r = filters_bind(&p->where, x, &s->n_filters, &s->filters);
+    s->scratch |= s->n_filters > 0;
+    return r;
 }

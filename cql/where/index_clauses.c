@@ -3,7 +3,7 @@
 #include "cql/statement/guards.h"
 #include "cql/where/index_unions.h"
 #include "cql/where/row_values.h"
-#include "model/index/index_options.h"
+#include "cql/where/usable_indexes.h"
 #include "model/index/matcher.h"
 
 /* The most lookups of a union in a query with ALLOW FILTERING. More may cost more than the scan. */
@@ -53,7 +53,7 @@ static int co_fn bind_value(const index_condition *by, const filter *f, unsigned
 /* Clauses that are linked by `other`. */
 typedef struct lookups {
     index_clause *first, *last;
-    unsigned n;                        /* TOO_MANY: the list is incomplete */
+    unsigned n;                        /* TOO_MANY: the list cannot be used */
     bool names_rows, names_partitions; /* whether any of the indexes lists rows, or partitions */
 } lookups;
 
@@ -78,8 +78,8 @@ static int co_fn bind_condition(const binding *b, const index_condition *by, loo
     if (r < 0 || (f.search && !f.search->n))
         return r;
     const bool names_rows = index_names_rows(by->index);
-    *ret = (lookups){NULL, NULL, f.n_values > b->most ? TOO_MANY : f.n_values, names_rows,
-                     !names_rows};
+    const bool is_usable = f.n_values <= b->most && replicas_share_rules(by->r, b->x);
+    *ret = (lookups){NULL, NULL, is_usable ? f.n_values : TOO_MANY, names_rows, !names_rows};
     for (unsigned i = 0; ret->n != TOO_MANY && i < f.n_values && r == 0; i++) {
         index_clause *q = arena_new(b->x->rq.arena, index_clause);
         r = bind_value(by, &f, i, b->x, q);
@@ -189,6 +189,14 @@ static bool skips_unions(const restrictions *w, const exec *x)
            (!w->relies_on_unions && !w->key_complete && g && g->forbidden[GUARD_SCATTERED_INDEX]);
 }
 
+static bool replicas_share_all_rules(const restrictions *w, const exec *x)
+{
+    for (unsigned i = 0; i < w->n_compared; i++)
+        if (!replicas_share_rules(w->compared[i], x))
+            return false;
+    return true;
+}
+
 static int co_fn bind_unions(const restrictions *w, binding *b)
 {
     exec *x = b->x;
@@ -198,7 +206,8 @@ static int co_fn bind_unions(const restrictions *w, binding *b)
     for (const index_union *u = w->unions; u < w->unions + n && b->n < INDEX_CLAUSES_MAX && r == 0;
          u++)
         r = bind_union(b, u);
-    if (r < 0 || b->n || b->finds_nothing || !w->relies_on_unions || w->key_complete)
+    if (r < 0 || b->n || b->finds_nothing || !w->relies_on_unions || w->key_complete ||
+        !replicas_share_all_rules(w, x))
         return r;
     return err_set(x->rq.err, ERR_INVALID,
                    "The IN and OR restrictions need more than %d index lookups. Use "
@@ -206,11 +215,32 @@ static int co_fn bind_unions(const restrictions *w, binding *b)
                    INDEX_UNION_MAX);
 }
 
+static bool compares_pattern_with_stems(const restriction *r)
+{
+    return r && r->op == AST_LIKE && r->rules && index_has_named_analyzer(r->rules) &&
+           r->rules->analyzer && r->rules->analyzer->stemmer;
+}
+
+static void warn_of_stems(const restrictions *w, exec *x)
+{
+    const restriction *r = w->indexed;
+    for (unsigned i = 0; i < w->n_compared && !compares_pattern_with_stems(r); i++)
+        r = w->compared[i];
+    if (compares_pattern_with_stems(r))
+        exec_warn(x, arena_printf(x->rq.arena,
+                                  "LIKE compares its pattern with the stems of the words in %s, so "
+                                  "'configura%%' misses \"configuration\". Use : for whole words, "
+                                  "or an index_analyzer without a stemmer for parts of words.",
+                                  r->columns[0]->name));
+}
+
 /* Sets the read command's index clauses from the restrictions. */
 int co_fn index_clauses_bind(const restrictions *w, exec *x, read_command *cmd, bool *ret_nothing)
 {
     binding b = {x, w->table->in, cmd, .most = 1};
     int r = 0;
+    if (w->indexed || w->n_compared)
+        warn_of_stems(w, x);
     if (w->index && !restrictions_skip_index(w)) {
         r = bind_union(&b, &(index_union){{w->index, w->indexed, w->until}});
         for (unsigned i = 0; i < w->n_alternatives && r == 0; i++)

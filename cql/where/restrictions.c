@@ -802,9 +802,8 @@ static void add_filter(restrictions *ret, const restriction *r, arena *a)
 
 void restrictions_filter_indexed(restrictions *r, arena *a)
 {
-    for (unsigned i = 0; i < r->n_filters; i++)
-        if (r->filters[i] == r->indexed)
-            return;
+    if (!restrictions_need_index(r))
+        return;
     add_filter(r, r->indexed, a);
     if (r->until)
         add_filter(r, r->until, a);

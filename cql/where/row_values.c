@@ -1,6 +1,7 @@
 /* Rows as selectors and filters see them: wire values by column, and filters over them. */
 #include "cql/where/row_values.h"
 #include "cql/where/like.h"
+#include "cql/where/usable_indexes.h"
 #include "model/index/entries.h"
 #include "model/row/spelling.h"
 
@@ -241,14 +242,18 @@ int filter_bind(const restriction *r, exec *x, filter *f)
     return r->rules ? bind_forms(f, x) : 0;
 }
 
-int filters_bind(const restrictions *r, exec *x, filter **ret)
+int filters_bind(const restrictions *r, exec *x, unsigned *ret_n, filter **ret)
 {
-    *ret = arena_array(x->rq.arena, filter, r->n_filters + 1);
-    for (unsigned i = 0; i < r->n_filters; i++) {
-        int rc = filter_bind(r->filters[i], x, &(*ret)[i]);
+    const bool adds_indexed = restrictions_need_index(r) && !replicas_share_rules(r->indexed, x);
+    const unsigned n = r->n_filters + adds_indexed;
+    filter *all = n ? arena_array(x->rq.arena, filter, n) : NULL;
+    for (unsigned i = 0; i < n; i++) {
+        int rc = filter_bind(i < r->n_filters ? r->filters[i] : r->indexed, x, &all[i]);
         if (rc < 0)
             return rc;
     }
+    *ret_n = n;
+    *ret = all;
     return 0;
 }
 
@@ -345,8 +350,15 @@ static bool has_entry_key(const filter *f, text_terms have, arena *a)
     return false;
 }
 
+/* The test of one row against all filters. */
+typedef struct matching {
+    const request *rq;
+    pace pace;
+    searched_row row, statics; /* their arena ends with the test */
+} matching;
+
 /* [NOT] IN looks for one stored value among many; the others look for one wanted value. */
-static bool co_fn match_by_rules(const filter *f, const row_values *v, pace *pace)
+static bool co_fn match_by_rules(const filter *f, const row_values *v, matching *m)
 {
     const index_def *ix = f->r->rules;
     bool shared =
@@ -355,9 +367,8 @@ static bool co_fn match_by_rules(const filter *f, const row_values *v, pace *pac
     if (!r)
         return false;
     if (f->search)
-        return f->search->n &&
-               index_search_matches(v->table, ix, f->search, v->key, r, v->now_s, v->a);
-    text_terms have = analyzed_forms(v, ix, r, pace);
+        return f->search->n && index_search_matches(ix, f->search, shared ? &m->statics : &m->row);
+    text_terms have = analyzed_forms(v, ix, r, &m->pace);
     ast_operator op = f->r->op;
     if (!have.n) /* an empty frozen collection is not null */
         return operator_tests_members(op) && operator_is_negated(op) &&
@@ -371,15 +382,16 @@ static bool co_fn match_by_rules(const filter *f, const row_values *v, pace *pac
 }
 
 /* Whether a row passes one filter. A null matches only IS NULL, not even a negated operator. */
-static bool co_fn filter_match(const filter *f, const row_values *v, pace *pace)
+static bool co_fn filter_match(const filter *f, const row_values *v, matching *m)
 {
+    pace *pace = &m->pace;
     const restriction *r = f->r;
     const column *col = r->columns[0];
     bool contains = operator_tests_members(r->op);
     if (operator_tests_null(r->op))
         return !row_values_value(v, col).p == (r->op == AST_IS);
     if (r->rules)
-        return match_by_rules(f, v, pace);
+        return match_by_rules(f, v, m);
     if (r->op == AST_NOT_IN)
         return row_values_value(v, col).p && !match_values(f, v, pace);
     if (!contains && !r->map_key)
@@ -394,40 +406,43 @@ static bool co_fn filter_match(const filter *f, const row_values *v, pace *pace)
     return have.p && operator_holds(r->op, type_compare(col->type->args[1], have, f->values[0]));
 }
 
-static int co_fn match_pattern(const filter *f, const row_values *v, const request *rq, pace *pace)
+static int co_fn match_pattern(const filter *f, const row_values *v, matching *m)
 {
     bytes text = row_values_value(v, f->r->columns[0]);
-    return text.p ? like_matches(f->pattern, text, rq, pace) : 0;
+    return text.p ? like_matches(f->pattern, text, m->rq, &m->pace) : 0;
 }
 
-static int co_fn match_all(const filter *f, unsigned n, const row_values *v, const request *rq,
-                           pace *pace);
+static int co_fn match_all(const filter *f, unsigned n, const row_values *v, matching *m);
 
-static int co_fn match_any(const filter *f, const row_values *v, const request *rq, pace *pace)
+static int co_fn match_any(const filter *f, const row_values *v, matching *m)
 {
     int r = 0;
     for (unsigned i = 0; i < f->r->n_branches && r == 0; i++)
-        r = match_all(f->branches[i], f->r->branches[i].n, v, rq, pace);
+        r = match_all(f->branches[i], f->r->branches[i].n, v, m);
     return r;
 }
 
-static int co_fn match_all(const filter *f, unsigned n, const row_values *v, const request *rq,
-                           pace *pace)
+static int co_fn match_all(const filter *f, unsigned n, const row_values *v, matching *m)
 {
     int r = 1;
     for (const filter *end = f + n; f < end && r > 0; f++)
-        r = f->branches  ? match_any(f, v, rq, pace)
-            : f->pattern ? match_pattern(f, v, rq, pace)
-                         : filter_match(f, v, pace);
+        r = f->branches  ? match_any(f, v, m)
+            : f->pattern ? match_pattern(f, v, m)
+                         : filter_match(f, v, m);
     return r;
 }
 
 int co_fn filters_match(const filter *f, unsigned n, const row_values *v, const request *rq)
 {
-    pace pace = {0};
+    arena texts;
+    arena_init(&texts, 2048);
+    matching m = {rq, .row = {v->table, v->key, v->row, v->now_s, &texts},
+                  .statics = {v->table, v->key, v->statics, v->now_s, &texts}};
     map cache = {.arena = v->a};
     row_values own = *v;
     if ((n > 1 || (n && f->branches)) && !own.cache)
         own.cache = &cache;
-    return match_all(f, n, &own, rq, &pace);
+    const int r = match_all(f, n, &own, &m);
+    arena_done(&texts);
+    return r;
 }

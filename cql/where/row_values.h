@@ -39,7 +39,8 @@ typedef struct filter {
 } filter;
 bool operator_holds(ast_operator op, int cmp);
 int co_fn filter_bind(const restriction *r, exec *x, filter *f);
-int co_fn filters_bind(const restrictions *r, exec *x, filter **ret);
+/* Binds the filters, and the indexed restriction too if the replicas cannot apply its rules. */
+int co_fn filters_bind(const restrictions *r, exec *x, unsigned *ret_n, filter **ret);
 /* 1 if the row passes all filters, else 0. Only a filter with a pattern uses the request, and it
  * fails as request_checkpoint does. */
 int co_fn filters_match(const filter *f, unsigned n, const row_values *v, const request *rq);

@@ -1,5 +1,22 @@
 #include "cql/where/usable_indexes.h"
 
+#include "coordinator/cluster/features.h"
+
+bool restrictions_need_index(const restrictions *r)
+{
+    for (unsigned i = 0; i < r->n_filters; i++)
+        if (r->filters[i] == r->indexed)
+            return false;
+    return r->indexed != NULL;
+}
+
+/* A replica analyzes both the search and its rows, and index_analyzer has other terms in 0.8.0. */
+bool replicas_share_rules(const restriction *r, const exec *x)
+{
+    return !r->rules || !r->rules->analyzer || !index_has_named_analyzer(r->rules) ||
+           coordinator_all_run(x->q->c, x->rq.env, RELEASE_0_9);
+}
+
 bool index_has_target(const index_def *ix, const restriction *r)
 {
     if (r->n_columns != 1 || operator_tests_null(r->op) || ix->column != r->columns[0])
@@ -45,7 +62,7 @@ static bool index_serves(const index_def *ix, const restriction *r)
         return ix == r->rules;
     if (an && an->like_only)
         return false;
-    return !operator_is_slice(r->op) || (ix->ordered && !(an && an->folding));
+    return !operator_is_slice(r->op) || (ix->ordered && !(an && analyzer_ignores_case(an)));
 }
 
 const index_def *restriction_find_index(const table *t, const restriction *r)

@@ -1,17 +1,17 @@
-/* usable_indexes.h: which of a table's indexes can answer a restriction. Each function returns the
+/* usable_indexes.h: which of a table's indexes can answer a restriction. A search returns the
  * first such index, or NULL.
  *
- * Thread: pure functions.
+ * Thread: any worker.
  */
 #pragma once
 #include "cql/where/restrictions.h"
 #include "model/index/index_options.h"
 
-static inline bool index_tokenizes(const index_def *ix)
-{
-    return ix->analyzer && ix->analyzer->tokenizer;
-}
-
+/* Whether there is an indexed restriction that no filter repeats. */
+bool restrictions_need_index(const restrictions *r);
+/* Whether all replicas analyze text as this node does for the restriction. If not, they would omit
+ * matching rows, so the restriction must be a filter and its index must not be read. */
+bool replicas_share_rules(const restriction *r, const exec *x);
 /* Whether the index is on what the restriction compares: the column, or its keys, values or
  * entries.
  */

@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/must.h"
 #include "base/unicode.h"
+#include "model/index/stop_words.h"
 
 /* ---- characters ---- */
 
@@ -67,8 +68,21 @@ static bool put_ascii(buf *out, ucs4_t c)
     return done;
 }
 
+static bytes straighten_apostrophes(bytes text, arena *a)
+{
+    buf out = {0};
+    for (size_t i = 0; i < text.n;) {
+        ucs4_t c;
+        i += (size_t)u8_mbtouc(&c, text.p + i, text.n - i);
+        unicode_put(&out, c == U'’' || c == U'ʼ' || c == U'＇' ? '\'' : c);
+    }
+    return buf_finish(&out, a);
+}
+
 static bytes to_ascii(bytes text, arena *a)
 {
+    if (unicode_is_ascii(text))
+        return text;
     buf out = {0};
     for (size_t i = 0; i < text.n;) {
         ucs4_t c;
@@ -82,9 +96,19 @@ static bytes to_ascii(bytes text, arena *a)
     return buf_finish(&out, a);
 }
 
+bytes analyzer_lower_ascii(bytes text, arena *a)
+{
+    uint8_t *lower = arena_alloc(a, text.n);
+    for (size_t i = 0; i < text.n; i++)
+        lower[i] = (uint8_t)(text.p[i] - 'A') < 26 ? text.p[i] | 0x20 : text.p[i];
+    return bytes_of(lower, text.n);
+}
+
 /* Upper case comes first because some letters, such as sigma, have two lower-case forms. */
 static bytes fold_lower(bytes text, arena *a)
 {
+    if (unicode_is_ascii(text))
+        return analyzer_lower_ascii(text, a);
     buf out = {0};
     for (size_t i = 0; i < text.n;) {
         ucs4_t c;
@@ -96,23 +120,51 @@ static bytes fold_lower(bytes text, arena *a)
 
 static bytes fold_upper(bytes text, arena *a)
 {
+    if (unicode_is_ascii(text))
+        return analyzer_lower_ascii(text, a);
     size_t n = 0;
     uint8_t *p = u8_toupper(text.p, text.n, NULL, NULL, NULL, &n);
     return fold_lower(take_text(p, n, a), a);
 }
 
-bytes analyzer_normalize(const analyzer *an, bytes text, arena *a)
+/* Applies the steps that precede tokenizing to valid text. */
+static bytes prepare_text(const analyzer *an, bytes text, arena *a)
 {
-    bool ascii = unicode_is_ascii(text);
-    if (!ascii && !unicode_is_valid(text))
-        return text;
+    const bool ascii = unicode_is_ascii(text);
     if (!ascii && an->composes)
         text = compose(text, a);
-    if (!ascii && an->to_ascii)
+    if (!ascii && an->straightens_apostrophes)
+        text = straighten_apostrophes(text, a);
+    if (an->to_ascii)
         text = to_ascii(text, a);
-    if (!ascii && an->folding == FOLD_UPPER)
+    if (an->folding == FOLD_NONE)
+        return text;
+    return an->folding == FOLD_UPPER ? fold_upper(text, a) : fold_lower(text, a);
+}
+
+/* Returns the text unchanged if the filter is one of whole words. */
+static bytes filter_characters(term_filter filter, bytes text, arena *a)
+{
+    switch (filter) {
+    case FILTER_ASCII:
+        return to_ascii(text, a);
+    case FILTER_LOWER:
+        return fold_lower(text, a);
+    case FILTER_UPPER:
         return fold_upper(text, a);
-    return an->folding == FOLD_NONE ? text : fold_lower(text, a);
+    default:
+        return text;
+    }
+}
+
+bytes analyzer_normalize(const analyzer *an, bytes text, arena *a)
+{
+    if (!unicode_is_valid(text))
+        return text;
+    text = prepare_text(an, text, a);
+    for (unsigned i = 0; i < an->n_filters; i++)
+        text = filter_characters(an->filters[i], text, a);
+    return text;
 }
 
 /* ---- terms ---- */
@@ -145,27 +197,8 @@ static bool is_word(bytes segment)
     return false;
 }
 
-static bool is_stop_word(bytes word)
-{
-    static const char words[] =
-        " a about above after again against all also am an and any are as at be because been"
-        " before being below between both but by can could did do does doing down during each"
-        " few for from further had has have having he her here hers herself him himself his how"
-        " i if in into is it its itself just me more most my myself no nor not of off on once"
-        " only or other our ours ourselves out over own same she should so some such than that"
-        " the their theirs them themselves then there these they this those through to too"
-        " under until up us very was we were what when where which while who whom why will with"
-        " would you your yours yourself yourselves ";
-    char spaced[16] = " ";
-    if (word.n > sizeof spaced - 2)
-        return false;
-    memcpy(spaced + 1, word.p, word.n);
-    spaced[word.n + 1] = ' ';
-    return memmem(words, sizeof words - 1, spaced, word.n + 2) != NULL;
-}
-
 /* At the word boundaries of Unicode Standard Annex 29. */
-static void split_words(const analyzer *an, bytes text, arena *a, text_terms *all)
+static void split_words(bytes text, arena *a, text_terms *all)
 {
     char *breaks = arena_alloc(a, text.n);
     u8_wordbreaks(text.p, text.n, breaks);
@@ -173,7 +206,7 @@ static void split_words(const analyzer *an, bytes text, arena *a, text_terms *al
         if (end < text.n && !breaks[end])
             continue;
         bytes segment = bytes_of(text.p + start, end - start);
-        if (is_word(segment) && !(an->skips_stop_words && is_stop_word(segment)))
+        if (is_word(segment))
             add_term(all, segment, a);
         start = end;
     }
@@ -190,7 +223,7 @@ static void split_runs(const analyzer *an, bytes text, arena *a, text_terms *all
         if (an->tokenizer == TOKENIZE_LETTERS ? uc_is_general_category(c, UC_LETTER)
                                               : !uc_is_space(c))
             continue;
-        if (run.n && !(an->skips_stop_words && is_stop_word(run)))
+        if (run.n)
             add_term(all, run, a);
         start = end;
     }
@@ -211,23 +244,76 @@ static void stem_terms(const char *language, arena *a, text_terms *all)
     sb_stemmer_delete(stemmer);
 }
 
+static bool drops_stop_words(term_filter filter)
+{
+    return filter == FILTER_LUCENE_STOP_WORDS || filter == FILTER_SASI_STOP_WORDS;
+}
+
+static void drop_stop_words(stop_list list, text_terms *all)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < all->n; i++)
+        if (!stop_list_has(list, all->p[i]))
+            all->p[n++] = all->p[i];
+    all->n = n;
+}
+
+static void filter_terms(const analyzer *an, term_filter filter, arena *a, text_terms *all)
+{
+    if (filter == FILTER_STEM)
+        stem_terms(an->stemmer, a, all);
+    else if (drops_stop_words(filter))
+        drop_stop_words(filter == FILTER_SASI_STOP_WORDS ? STOP_SASI : STOP_LUCENE, all);
+    else
+        for (uint32_t i = 0; i < all->n; i++)
+            all->p[i] = filter_characters(filter, all->p[i], a);
+}
+
 text_terms analyzer_terms(const analyzer *an, bytes text, arena *a)
 {
     text_terms all = {0};
-    text = analyzer_normalize(an, text, a);
     if (an->tokenizer == TOKENIZE_NONE || !unicode_is_valid(text)) {
-        add_term(&all, text, a);
+        add_term(&all, analyzer_normalize(an, text, a), a);
         return all;
     }
+    text = prepare_text(an, text, a);
     if (an->tokenizer == TOKENIZE_DELIMITER)
         split_at(text, an->delimiter, a, &all);
     else if (an->tokenizer == TOKENIZE_WORDS)
-        split_words(an, text, a, &all);
+        split_words(text, a, &all);
     else
         split_runs(an, text, a, &all);
-    if (an->stemmer)
-        stem_terms(an->stemmer, a, &all);
+    for (unsigned i = 0; i < an->n_filters && all.n; i++)
+        filter_terms(an, an->filters[i], a, &all);
     return all;
+}
+
+/* ---- properties ---- */
+
+bool analyzer_has_filter(const analyzer *an, term_filter filter)
+{
+    for (unsigned i = 0; i < an->n_filters; i++)
+        if (an->filters[i] == filter)
+            return true;
+    return false;
+}
+
+bool analyzer_ignores_case(const analyzer *an)
+{
+    return an->folding || analyzer_has_filter(an, FILTER_LOWER) ||
+           analyzer_has_filter(an, FILTER_UPPER);
+}
+
+analyzer analyzer_keeping_stop_words(const analyzer *an, arena *a)
+{
+    term_filter *filters = arena_array(a, term_filter, an->n_filters);
+    analyzer keeping = *an;
+    keeping.filters = filters;
+    keeping.n_filters = 0;
+    for (unsigned i = 0; i < an->n_filters; i++)
+        if (!drops_stop_words(an->filters[i]))
+            filters[keeping.n_filters++] = an->filters[i];
+    return keeping;
 }
 
 bool analyzer_has_stemmer(const char *language)

@@ -107,12 +107,23 @@ index_values index_analyze(const index_def *ix, bytes form, arena *a)
 
 /* ---- rows ---- */
 
+/* The values of a row, while they are collected. */
+typedef struct collected {
+    index_values values;
+    bool keeps_text; /* for an index with a tokenizer: the "form" is the text, without analysis */
+} collected;
+
 /* Of a column that is one value: that value, or the indexed members of a frozen collection. */
-static void add_whole(index_values *all, const index_def *ix, bytes value, liveness live, arena *a)
+static void add_whole(collected *to, const index_def *ix, bytes value, liveness live, arena *a)
 {
+    index_values *all = &to->values;
     const type *t = ix->column->type;
     elements it;
     bytes first, last;
+    if (to->keeps_text) {
+        add_value(all, a, (index_value){value, live});
+        return;
+    }
     if (ix->target == INDEX_VALUE) {
         add_analyzed(all, ix, (index_value){type_key_form(t, value, a), live}, a);
         return;
@@ -128,17 +139,16 @@ static void add_whole(index_values *all, const index_def *ix, bytes value, liven
     }
 }
 
-static void add_cells(index_values *all, const table *t, const index_def *ix, const row *r,
-                      arena *a)
+static void add_cells(collected *to, const table *t, const index_def *ix, const row *r, arena *a)
 {
     const cell *c = row_find(r, ix->column->id), *end = r->cells + r->n_cells;
     for (; c && c < end && c->column == ix->column->id; c++) {
         if (c->flags & CELL_TOMBSTONE || was_dropped(t, c))
             continue;
         if (type_is_multicell(ix->column->type))
-            add_analyzed(all, ix, member_of_cell(ix, c, a), a);
+            add_analyzed(&to->values, ix, member_of_cell(ix, c, a), a);
         else
-            add_whole(all, ix, c->value, liveness_of_cell(c), a);
+            add_whole(to, ix, c->value, liveness_of_cell(c), a);
     }
 }
 
@@ -156,7 +166,7 @@ static int64_t newest_content(const row *r)
 }
 
 /* Other things of the row may live longer than the newest: such entries never expire. */
-static void add_key_part(index_values *all, const table *t, const index_def *ix, bytes key,
+static void add_key_part(collected *to, const table *t, const index_def *ix, bytes key,
                          const row *r, arena *a)
 {
     const column *c = ix->column;
@@ -172,18 +182,23 @@ static void add_key_part(index_values *all, const table *t, const index_def *ix,
                              clustering_decode(&t->clustering, r->clustering, a, parts) < 0)
         return;
     if (parts[c->position].p)
-        add_whole(all, ix, parts[c->position], (liveness){timestamp, NO_TTL, NO_DELETION_TIME}, a);
+        add_whole(to, ix, parts[c->position], (liveness){timestamp, NO_TTL, NO_DELETION_TIME}, a);
+}
+
+static index_values collect_values(const index_def *ix, const searched_row *r, bool keeps_text)
+{
+    collected all = {.keeps_text = keeps_text};
+    must(ix->column);
+    if (ix->column->kind == COLUMN_PARTITION || ix->column->kind == COLUMN_CLUSTERING)
+        add_key_part(&all, r->table, ix, r->key, r->row, r->arena);
+    else if ((ix->column->kind == COLUMN_STATIC) == !r->row->clustering.p)
+        add_cells(&all, r->table, ix, r->row, r->arena);
+    return all.values;
 }
 
 index_values index_values_of(const table *t, const index_def *ix, bytes key, const row *r, arena *a)
 {
-    index_values all = {0};
-    must(ix->column);
-    if (ix->column->kind == COLUMN_PARTITION || ix->column->kind == COLUMN_CLUSTERING)
-        add_key_part(&all, t, ix, key, r, a);
-    else if ((ix->column->kind == COLUMN_STATIC) == !r->clustering.p)
-        add_cells(&all, t, ix, r, a);
-    return all;
+    return collect_values(ix, &(searched_row){t, key, r, .arena = a}, false);
 }
 
 /* ---- searches ---- */
@@ -220,8 +235,7 @@ index_clause index_clause_like(const index_def *ix, bytes pattern, arena *a)
 /* 'the%' must find "theory", although "the" is a stop word. */
 static text_terms pattern_terms(const index_def *ix, bytes text, arena *a)
 {
-    analyzer plain = *ix->analyzer;
-    plain.skips_stop_words = false;
+    analyzer plain = analyzer_keeping_stop_words(ix->analyzer, a);
     text_terms terms = analyzer_terms(ix->analyzer, text, a);
     if (!terms.n)
         terms = analyzer_terms(&plain, text, a);
@@ -242,6 +256,26 @@ static text_terms clause_terms(const index_def *ix, const index_clause *q, arena
     return terms;
 }
 
+/* What terms are compared with: the form, or for a pattern the text. */
+static bytes compared(const index_def *ix, const index_search *s, bytes form, arena *a)
+{
+    reader r = reader_of(form);
+    return s->match <= INDEX_RANGE ? form : type_key_decode(index_term_type(ix), &r, false, a);
+}
+
+static word_finder **make_finders(const index_def *ix, const index_search *s, arena *a)
+{
+    word_finder **all = arena_array(a, word_finder *, s->n);
+    for (uint32_t i = 0; i < s->n; i++) {
+        reader r = reader_of(s->terms[i]);
+        const bytes text = s->match == INDEX_EQUAL
+                               ? type_key_decode(index_term_type(ix), &r, false, a)
+                               : s->terms[i];
+        all[i] = word_finder_new(ix->analyzer, s->match, text, a);
+    }
+    return all;
+}
+
 index_search index_search_of(const index_def *ix, const index_clause *q, arena *a)
 {
     text_terms terms = clause_terms(ix, q, a);
@@ -251,33 +285,18 @@ index_search index_search_of(const index_def *ix, const index_clause *q, arena *
             terms.p[i] = terms.p[0], terms.p[0] = term;
     }
     bool cut = terms.n > INDEX_TERMS_MAX;
-    return (index_search){q->match, cut ? INDEX_TERMS_MAX : terms.n, terms.p,
-                          map_form(ix, q->to, a), cut};
-}
-
-static bool is_like(index_match match, bytes text, bytes part)
-{
-    if (!part.n || text.n < part.n)
-        return !part.n;
-    if (match == INDEX_CONTAINS)
-        return memmem(text.p, text.n, part.p, part.n) != NULL;
-    return !memcmp(text.p + (match == INDEX_SUFFIX ? text.n - part.n : 0), part.p, part.n);
-}
-
-/* What terms are compared with: the form, or for a pattern the text. */
-static bytes compared(const index_def *ix, const index_search *s, bytes form, arena *a)
-{
-    reader r = reader_of(form);
-    return s->match <= INDEX_RANGE ? form : type_key_decode(index_term_type(ix), &r, false, a);
+    index_search s = {q->match, cut ? INDEX_TERMS_MAX : terms.n, terms.p, map_form(ix, q->to, a),
+                      cut};
+    if (index_tokenizes(ix) && s.match != INDEX_RANGE)
+        s.finders = make_finders(ix, &s, a);
+    return s;
 }
 
 static bool term_matches(const index_search *s, bytes term, bytes value)
 {
-    if (s->match == INDEX_EQUAL)
-        return bytes_eq(value, term);
     if (s->match == INDEX_RANGE)
         return bytes_cmp(value, term) >= 0 && (!s->to.p || bytes_cmp(value, s->to) < 0);
-    return is_like(s->match, value, term);
+    return text_matches(value, s->match, term);
 }
 
 bool index_form_matches(const index_def *ix, const index_search *s, bytes form, arena *a)
@@ -285,28 +304,63 @@ bool index_form_matches(const index_def *ix, const index_search *s, bytes form, 
     return term_matches(s, s->terms[0], compared(ix, s, form, a));
 }
 
-bool index_search_matches(const table *t, const index_def *ix, const index_search *s, bytes key,
-                          const row *r, int64_t now_s, arena *a)
+typedef struct searched_column {
+    struct searched_column *next;
+    const index_def *index;
+    searched_text *text; /* NULL: the row has no live value */
+} searched_column;
+
+static searched_text *find_text(const index_def *ix, searched_row *r)
 {
-    index_def plain = *ix;
-    plain.analyzer = NULL;
-    index_values stored = r ? index_values_of(t, &plain, key, r, a) : (index_values){0}, all = {0};
-    bool any = false;
-    for (uint32_t i = 0; i < stored.n; i++)
-        if (liveness_is_live(stored.p[i].live, now_s)) {
-            add_analyzed(&all, s->match == INDEX_RANGE ? &plain : ix, stored.p[i], a);
-            any = true;
-        }
-    for (uint32_t i = 0; i < all.n; i++)
-        all.p[i].form = compared(ix, s, all.p[i].form, a);
-    for (uint32_t k = 0; k < s->n; k++) {
-        uint32_t i = 0;
-        while (i < all.n && !term_matches(s, s->terms[k], all.p[i].form))
-            i++;
-        if (i == all.n)
+    for (const searched_column *c = r->columns; c; c = c->next)
+        if (c->index == ix)
+            return c->text;
+    const index_values stored = collect_values(ix, r, true);
+    searched_column *c = arena_new(r->arena, searched_column);
+    *c = (searched_column){r->columns, ix};
+    if (stored.n && liveness_is_live(stored.p->live, r->now_s))
+        c->text = searched_text_new(ix->analyzer, stored.p->form, r->arena);
+    r->columns = c;
+    return c->text;
+}
+
+static bool has_words(const index_search *s, searched_text *text)
+{
+    for (uint32_t i = 0; i < s->n; i++)
+        if (!word_finder_finds(s->finders[i], text))
             return false;
-    }
-    return s->n || (any && !all.n);
+    return s->n || !searched_text_terms(text).n;
+}
+
+/* For a search that has one term, and compares whole values. */
+static bool has_value(const index_def *ix, const index_search *s, const searched_row *r)
+{
+    index_def used = *ix;
+    used.analyzer = s->match == INDEX_RANGE ? NULL : ix->analyzer;
+    const index_values all = collect_values(&used, r, false);
+    for (uint32_t i = 0; i < all.n; i++)
+        if (liveness_is_live(all.p[i].live, r->now_s) &&
+            index_form_matches(ix, s, all.p[i].form, r->arena))
+            return true;
+    return false;
+}
+
+bool index_search_matches(const index_def *ix, const index_search *s, searched_row *r)
+{
+    if (!r->row)
+        return false;
+    if (!s->finders)
+        return has_value(ix, s, r);
+    searched_text *text = find_text(ix, r);
+    return text && has_words(s, text);
+}
+
+uint64_t index_search_analyzed_bytes(const index_search *s)
+{
+    uint64_t n = 0;
+    for (uint32_t i = 0; s->finders && i < s->n; i++)
+        n += word_finder_analyzed_bytes(s->finders[i]);
+    return n;
 }
 
 /* ---- forms ---- */

@@ -1,9 +1,10 @@
 /* entries.h: the values that a secondary index sees in a row, and the searches that match them.
  *
- * Thread: pure functions.
+ * Thread: pure functions, except that a search and a searched row belong to one thread.
  */
 #pragma once
 #include "model/index/index_options.h"
+#include "model/index/word_finder.h"
 
 typedef struct index_value {
     bytes form; /* byte-comparable form; for a map entry, the key's form and then the value's */
@@ -41,16 +42,26 @@ typedef struct index_search {
     /* Byte-comparable forms, or texts for a pattern with a wildcard. The longest is first. */
     const bytes *terms;
     bytes to;
-    bool cut; /* terms beyond INDEX_TERMS_MAX were left out */
+    bool cut;              /* terms beyond INDEX_TERMS_MAX were left out */
+    word_finder **finders; /* one for each term if the index has a tokenizer, or else NULL */
 } index_search;
 index_search index_search_of(const index_def *ix, const index_clause *q, arena *a);
 /* Does a value of this form match the search's first term? */
 bool index_form_matches(const index_def *ix, const index_search *s, bytes form, arena *a);
-/* Returns whether r matches the search. r is a row, or the static row for an index on a static
- * column, and may be NULL. For an index on a primary key column, the caller must know that the row
- * is live. */
-bool index_search_matches(const table *t, const index_def *ix, const index_search *s, bytes key,
-                          const row *r, int64_t now_s, arena *a);
+
+/* A row that is tested against any number of searches, which share the analysis of its texts. */
+typedef struct searched_row {
+    const table *table;
+    bytes key;
+    const row *row; /* the static row for an index on a static column; may be NULL */
+    int64_t now_s;
+    arena *arena;
+    struct searched_column *columns; /* begins as NULL */
+} searched_row;
+/* For an index on a primary key column, the caller must know that the row is live. */
+bool index_search_matches(const index_def *ix, const index_search *s, searched_row *r);
+/* Returns how many bytes of text the search has analyzed so far. */
+uint64_t index_search_analyzed_bytes(const index_search *s);
 
 /* The clauses for =, CONTAINS and the like, and for LIKE 'a%', '%a', '%a%' and 'a'. */
 index_clause index_clause_equal(const index_def *ix, bytes key, bytes value, arena *a);

@@ -103,11 +103,15 @@ static analyzer read_analyzer(const index_def *ix, arena *a)
     an.folding = folding_of(ix, words);
     an.like_only = words && names_analyzer(ix, "StandardAnalyzer");
     an.delimiter = analyzer_normalize(&an, bytes_str(delimiter && *delimiter ? delimiter : ","), a);
-    an.skips_stop_words =
-        words && is_set(ix, "tokenization_skip_stop_words", "true") && !strcmp(language, "en");
+    term_filter *filters = arena_array(a, term_filter, 2);
+    an.filters = filters;
+    if (words && is_set(ix, "tokenization_skip_stop_words", "true") && !strcmp(language, "en"))
+        filters[an.n_filters++] = FILTER_SASI_STOP_WORDS;
     if (words && is_set(ix, "tokenization_enable_stemming", "true") &&
-        analyzer_has_stemmer(language))
+        analyzer_has_stemmer(language)) {
+        filters[an.n_filters++] = FILTER_STEM;
         an.stemmer = language;
+    }
     return an;
 }
 
@@ -115,7 +119,7 @@ const analyzer *index_options_analyzer(const index_def *ix, arena *a)
 {
     analyzer *an = arena_new(a, analyzer);
     *an = read_analyzer(ix, a);
-    bool acts = an->composes || an->to_ascii || an->folding || an->tokenizer;
+    bool acts = an->composes || an->to_ascii || an->folding || an->tokenizer || an->n_filters;
     return acts && has_text(ix) ? an : NULL;
 }
 
@@ -264,7 +268,7 @@ static bool has_effect(const index_def *ix, const analyzer *an, const option *o,
     if (!strcmp(o->name, "tokenization_enable_stemming"))
         return !on || an->stemmer;
     if (!strcmp(o->name, "tokenization_skip_stop_words"))
-        return !on || an->skips_stop_words;
+        return !on || analyzer_has_filter(an, FILTER_SASI_STOP_WORDS);
     if (is_among(o->name, SASI_WORDS, a))
         return !on || (words && an->folding);
     return words && !strcmp(o->name, "tokenization_locale");

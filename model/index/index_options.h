@@ -20,6 +20,11 @@ bool index_options_analyze(const index_def *ix);
 /* Whether it is an SAI index with the option index_analyzer. */
 bool index_has_named_analyzer(const index_def *ix);
 
+static inline bool index_tokenizes(const index_def *ix)
+{
+    return ix->analyzer && ix->analyzer->tokenizer;
+}
+
 /* A legacy index has this option if it was created as ScyllaDB's local index, ON t((p), v). It
  * changes only how the index is described, and what counts as its duplicate. */
 #define INDEX_OPTION_LOCAL "local"

@@ -12,7 +12,7 @@ typedef struct index_test {
 
 static void add_test(index_matcher *m, index_test *all, const clause_search *c, arena *a)
 {
-    const bool is_term = c->search.match == INDEX_EQUAL && c->search.n == 1;
+    const bool is_term = c->search.match == INDEX_EQUAL && !c->search.finders;
     index_test *t = all;
     while (t < all + m->n_tests && !(is_term && !t->search && t->index == c->index))
         t++;
@@ -47,16 +47,15 @@ bool index_matcher_init(index_matcher *m, const table *t, const index_clause *fi
     return true;
 }
 
-static bool passes_test(const index_matcher *m, const index_test *t, bytes key, const row *r,
-                        arena *a)
+static bool passes_test(const index_test *t, searched_row *r)
 {
-    if (!r)
+    if (!r->row)
         return false;
     if (t->search)
-        return index_search_matches(m->table, t->index, t->search, key, r, m->now_s, a);
-    const index_values have = index_values_of(m->table, t->index, key, r, a);
+        return index_search_matches(t->index, t->search, r);
+    const index_values have = index_values_of(r->table, t->index, r->key, r->row, r->arena);
     for (uint32_t i = 0; i < have.n; i++)
-        if (liveness_is_live(have.p[i].live, m->now_s) &&
+        if (liveness_is_live(have.p[i].live, r->now_s) &&
             bsearch(&have.p[i].form, t->terms, t->n_terms, sizeof *t->terms, bytes_order))
             return true;
     return false;
@@ -64,8 +63,9 @@ static bool passes_test(const index_matcher *m, const index_test *t, bytes key, 
 
 bool index_matcher_has_row(const index_matcher *m, bytes key, const row *r, arena *a)
 {
+    searched_row searched = {m->table, key, r, m->now_s, a};
     for (const index_test *t = m->tests; t < m->tests + m->n_tests; t++)
-        if (index_names_rows(t->index) && passes_test(m, t, key, r, a))
+        if (index_names_rows(t->index) && passes_test(t, &searched))
             return true;
     return false;
 }
@@ -73,10 +73,19 @@ bool index_matcher_has_row(const index_matcher *m, bytes key, const row *r, aren
 bool index_matcher_has_partition(const index_matcher *m, const partition *p, arena *a)
 {
     const row any = {.live = {0, NO_TTL, NO_DELETION_TIME}, .deletion = DELETION_NONE};
+    searched_row statics = {m->table, p->key, p->static_row, m->now_s, a};
+    searched_row keyed = {m->table, p->key, &any, m->now_s, a};
     for (const index_test *t = m->tests; t < m->tests + m->n_tests; t++)
         if (!index_names_rows(t->index) &&
-            passes_test(m, t, p->key,
-                        t->index->column->kind == COLUMN_STATIC ? p->static_row : &any, a))
+            passes_test(t, t->index->column->kind == COLUMN_STATIC ? &statics : &keyed))
             return true;
     return false;
+}
+
+uint64_t index_matcher_analyzed_bytes(const index_matcher *m)
+{
+    uint64_t n = 0;
+    for (const clause_search *c = m->all; c < m->all + m->n; c++)
+        n += index_search_analyzed_bytes(&c->search);
+    return n;
 }

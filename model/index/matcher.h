@@ -4,7 +4,7 @@
  * partition key names partitions. A union of clauses may have both kinds.
  *
  * Owner:  the arena that it was made in. It borrows the table and the clause.
- * Thread: pure functions.
+ * Thread: one.
  */
 #pragma once
 #include "model/index/entries.h"
@@ -38,3 +38,5 @@ bool index_matcher_init(index_matcher *m, const table *t, const index_clause *fi
 bool index_matcher_has_row(const index_matcher *m, bytes key, const row *r, arena *a);
 /* Whether a partition matches one of the clauses on a static column or a partition key column. */
 bool index_matcher_has_partition(const index_matcher *m, const partition *p, arena *a);
+/* Returns how many bytes of text the tests have analyzed so far. */
+uint64_t index_matcher_analyzed_bytes(const index_matcher *m);

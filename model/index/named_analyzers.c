@@ -8,36 +8,34 @@
 
 typedef struct named {
     const char *name;
-    analyzer does;
+    tokenizer tokenizer;
+    term_filter filters[4]; /* up to FILTER_NONE */
+    const char *stemmer;
 } named;
 
 static const named ANALYZERS[] = {
-    {"standard", {.folding = FOLD_LOWER, .tokenizer = TOKENIZE_WORDS}},
-    {"english",
-     {.folding = FOLD_LOWER,
-      .tokenizer = TOKENIZE_WORDS,
-      .skips_stop_words = true,
-      .stemmer = "en"}},
-    {"simple", {.folding = FOLD_LOWER, .tokenizer = TOKENIZE_LETTERS}},
-    {"stop", {.folding = FOLD_LOWER, .tokenizer = TOKENIZE_LETTERS, .skips_stop_words = true}},
-    {"whitespace", {.tokenizer = TOKENIZE_WHITESPACE}},
-    {"lowercase", {.folding = FOLD_LOWER}},
-    {"keyword", {0}},
+    {"standard", TOKENIZE_WORDS, {FILTER_LOWER}},
+    {"english", TOKENIZE_WORDS, {FILTER_LOWER, FILTER_LUCENE_STOP_WORDS, FILTER_STEM}, "english"},
+    {"simple", TOKENIZE_LETTERS, {FILTER_LOWER}},
+    {"stop", TOKENIZE_LETTERS, {FILTER_LOWER, FILTER_LUCENE_STOP_WORDS}},
+    {"whitespace", TOKENIZE_WHITESPACE},
+    {"lowercase", TOKENIZE_NONE, {FILTER_LOWER}},
+    {"keyword"},
     {NULL}};
 
-static const named TOKENIZERS[] = {{"standard", {.tokenizer = TOKENIZE_WORDS}},
-                                   {"letter", {.tokenizer = TOKENIZE_LETTERS}},
-                                   {"whitespace", {.tokenizer = TOKENIZE_WHITESPACE}},
-                                   {"keyword", {0}},
+static const named TOKENIZERS[] = {{"standard", TOKENIZE_WORDS},
+                                   {"letter", TOKENIZE_LETTERS},
+                                   {"whitespace", TOKENIZE_WHITESPACE},
+                                   {"keyword"},
                                    {NULL}};
 
 #define SNOWBALL "snowballporter"
-static const named FILTERS[] = {{"lowercase", {.folding = FOLD_LOWER}},
-                                {"uppercase", {.folding = FOLD_UPPER}},
-                                {"asciifolding", {.to_ascii = true}},
-                                {"stop", {.skips_stop_words = true}},
-                                {"porterstem", {.stemmer = "porter"}},
-                                {SNOWBALL, {.stemmer = "english"}},
+static const named FILTERS[] = {{"lowercase", .filters = {FILTER_LOWER}},
+                                {"uppercase", .filters = {FILTER_UPPER}},
+                                {"asciifolding", .filters = {FILTER_ASCII}},
+                                {"stop", .filters = {FILTER_LUCENE_STOP_WORDS}},
+                                {"porterstem", .filters = {FILTER_STEM}, "porter"},
+                                {SNOWBALL, .filters = {FILTER_STEM}, "english"},
                                 {NULL}};
 
 static const named CHARACTER_FILTERS[] = {{NULL}};
@@ -45,6 +43,7 @@ static const named CHARACTER_FILTERS[] = {{NULL}};
 /* The analyzer that is being put together. */
 typedef struct reading {
     analyzer an;
+    term_filter *filters;
     arena *arena;
     err_info *err;
 } reading;
@@ -62,14 +61,13 @@ static int add_named(reading *x, const char *kind, const named *all, const char 
     if (!all->name)
         return err_set(x->err, ERR_CONFIG, "Ilion has no %s '%.100s'. It has %s", kind, name,
                        *known ? known : "none");
-    const analyzer *step = &all->does;
-    if (step->stemmer && x->an.stemmer)
+    if (all->stemmer && x->an.stemmer)
         return refuse_malformed(x, "it has two stemmers");
-    x->an.to_ascii |= step->to_ascii;
-    x->an.skips_stop_words |= step->skips_stop_words;
-    x->an.folding = step->folding ? step->folding : x->an.folding;
-    x->an.tokenizer = step->tokenizer ? step->tokenizer : x->an.tokenizer;
-    x->an.stemmer = step->stemmer ? step->stemmer : x->an.stemmer;
+    for (const term_filter *f = all->filters; *f; f++)
+        *array_add(x->arena, x->filters, x->an.n_filters) = *f;
+    x->an.filters = x->filters;
+    x->an.tokenizer = all->tokenizer ? all->tokenizer : x->an.tokenizer;
+    x->an.stemmer = all->stemmer ? all->stemmer : x->an.stemmer;
     return 0;
 }
 
@@ -161,8 +159,10 @@ int named_analyzer_read(const char *value, arena *a, analyzer *ret, err_info *er
     const int r = is_json ? add_json(&x, value) : add_analyzer(&x, value);
     if (r < 0)
         return r;
-    if (!x.an.tokenizer && (x.an.stemmer || x.an.skips_stop_words))
+    if (!x.an.tokenizer && (x.an.stemmer || analyzer_has_filter(&x.an, FILTER_LUCENE_STOP_WORDS)))
         return refuse_malformed(&x, "stemming and stop words need a tokenizer other than keyword");
+    x.an.composes = x.an.tokenizer || x.an.n_filters;
+    x.an.straightens_apostrophes = x.an.tokenizer != TOKENIZE_NONE;
     *ret = x.an;
     return 0;
 }

@@ -44,11 +44,19 @@ typedef struct term_search {
     const indexer *index;
     term_match match;
     bytes from, to; /* `to` is exclusive; null: there is no end */
-    bool (*accepts)(const void *arg, bytes term, arena *scratch); /* NULL: all */
+    bool (*accepts)(const struct term_search *s, bytes term, arena *scratch); /* NULL: all */
     const void *arg;
     bool is_static; /* only static rows have terms */
     /* The columns whose large values are needed to compute the terms; NULL: all columns. */
     const column_filter *valued;
+    /* The remaining fields are optional, and only for TERM_EQUAL. */
+    /* Whether a row has the term `from`. It costs less than listing the row's terms. */
+    bool (*is_in_row)(const struct term_search *s, bytes partition_prefix, const row *r,
+                      arena *scratch);
+    /* The terms that a match has together in one memtable or SSTable; `from` is one of them. Rows
+     * that lack another may be left out. */
+    term_list all;
+    bytes joined; /* all these terms in a row, which names the search */
 } term_search;
 
 typedef struct index_lookup {

@@ -8,8 +8,7 @@ typedef struct tested_file {
 
 typedef struct tested_memtable {
     memtable_source *source;
-    bytes
-        next; /* its candidate at or after the last key; empty before the first, null at the end */
+    bytes next; /* see memtable_source_test */
 } tested_memtable;
 
 struct intersection {
@@ -67,14 +66,6 @@ void intersection_free(intersection *filter)
 }
 
 /* ---- one row ---- */
-
-static int co_fn test_memtable(tested_memtable *m, bytes key)
-{
-    int r = m->next.p && bytes_cmp(m->next, key) < 0
-                ? memtable_source_seek(m->source, key, &m->next)
-                : 0;
-    return r < 0 ? r : bytes_eq(m->next, key);
-}
 
 static void split_key(intersection *x, bytes key)
 {
@@ -144,7 +135,7 @@ int co_fn intersection_test(intersection *filter, bytes key, const file_source *
         found_by = NULL;
     }
     for (size_t i = 0; i < filter->memtables.n && r == 0; i++)
-        r = test_memtable(&filter->memtables.p[i], key);
+        r = memtable_source_test(filter->memtables.p[i].source, key, &filter->memtables.p[i].next);
     if (r == 0)
         r = test_files(filter, key, found_by);
     if (r != ERR_IO && r != ERR_CORRUPT)

@@ -47,7 +47,7 @@ int co_fn lookup_step(lookup *x, size_t size)
 bool lookup_accepts(lookup *x, bytes term)
 {
     const term_search *s = &x->q.terms;
-    return !lookup_is_past_term(x, term) && (!s->accepts || s->accepts(s->arg, term, &x->scratch));
+    return !lookup_is_past_term(x, term) && (!s->accepts || s->accepts(s, term, &x->scratch));
 }
 
 int co_fn lookup_matches(lookup *x, bytes key, bytes value, deletion covering)
@@ -65,6 +65,8 @@ int co_fn lookup_matches(lookup *x, bytes key, bytes value, deletion covering)
         return result;
     if (!deletion_is_none(covering))
         row_apply_deletion(&r, covering);
+    if (s->is_in_row)
+        return s->is_in_row(s, prefix, &r, &x->scratch);
     term_list terms = s->index->terms(s->index, prefix, &r, &x->scratch);
     for (uint32_t i = 0; i < terms.n; i++)
         if (bytes_cmp(terms.p[i], s->from) >= 0 && lookup_accepts(x, terms.p[i]))

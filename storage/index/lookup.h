@@ -68,6 +68,10 @@ static inline unsigned stripe_number(memtable *m, bytes key)
 typedef struct memtable_source memtable_source;
 memtable_source *memtable_source_new(lookup *x, memtable *m, bool takes_writes);
 int co_fn memtable_source_seek(memtable_source *s, bytes from, bytes *ret_key);
+/* Returns 1 if the row with this key is a candidate, or 0. Keys must not decrease, and
+ * memtable_source_seek must not be used on the same source. *next begins empty, and becomes a lower
+ * bound of the candidates from `key` on, or null if there are none. */
+int co_fn memtable_source_test(memtable_source *s, bytes key, bytes *next);
 void memtable_source_free(memtable_source *s); /* NULL is fine */
 
 /* ---- file_source.c ---- */

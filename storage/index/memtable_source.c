@@ -80,6 +80,54 @@ static int co_fn check_entry(memtable_source *s, const btree_entry *e)
     return paced < 0 ? paced : r;
 }
 
+/* ---- rows ---- */
+
+static void seek_rows(memtable_source *s, bytes from)
+{
+    bool is_new = !s->rows;
+    if (is_new)
+        s->rows = memtable_iter_new(s->m, &s->arena);
+    if (is_new || (memtable_iter_valid(s->rows) && bytes_cmp(memtable_iter_key(s->rows), from) < 0))
+        memtable_iter_seek(s->rows, from, false);
+}
+
+/* 1 if the row at the iterator matches. */
+static int co_fn check_row(memtable_source *s)
+{
+    lookup *x = s->x;
+    bytes key = memtable_iter_key(s->rows), value = BYTES_NULL;
+    int r = memtable_iter_value(s->rows, &x->scratch, &value, x->rq->err);
+    if (r == 0)
+        r = lookup_matches(x, key, value, DELETION_NONE);
+    int paced = r < 0 ? r : lookup_step(x, key.n + value.n);
+    return paced < 0 ? paced : r;
+}
+
+/* ---- several terms ---- */
+
+/* Returns `key` if its row has an entry for each of the search's terms. Otherwise returns a later
+ * key before which no row has, or null if no later row of the stripe has. */
+static bytes seek_other_terms(memtable_source *s, bytes key)
+{
+    const term_search *terms = &s->x->q.terms;
+    for (uint32_t i = 0; i < terms->all.n; i++) {
+        btree_entry *e;
+        if (bytes_eq(terms->all.p[i], terms->from))
+            continue;
+        s->sought.n = 0;
+        buf_bytes(&s->sought, terms->all.p[i]);
+        buf_bytes(&s->sought, key);
+        term_batch b = {s->stripe, buf_view(&s->sought), .wanted = 1, .entries = &e};
+        if (!memtable_list_terms(s->m, &terms->index->base, &b))
+            break;
+        if (!b.n || !bytes_eq(term_of_entry(e), terms->all.p[i]))
+            return BYTES_NULL;
+        if (!bytes_eq(key_of_entry(e), key))
+            return key_of_entry(e);
+    }
+    return key;
+}
+
 /* ---- the three ways through a stripe: each returns 1 if it has decided, or 0 ---- */
 
 static int co_fn seek_equal(memtable_source *s, bytes from, bytes *ret_key)
@@ -91,12 +139,15 @@ static int co_fn seek_equal(memtable_source *s, bytes from, bytes *ret_key)
     term_batch b = {s->stripe, buf_view(&s->sought), .wanted = EQUAL_BATCH, .entries = entries};
     while (memtable_list_terms(s->m, &s->x->q.terms.index->base, &b)) {
         for (size_t i = 0; i < b.n; i++) {
+            const bytes key = key_of_entry(entries[i]);
             if (lookup_is_past_term(s->x, term_of_entry(entries[i])) ||
-                lookup_is_past_key(s->x, key_of_entry(entries[i])))
+                lookup_is_past_key(s->x, key))
                 return 1;
-            int r = check_entry(s, entries[i]);
+            if (bytes_cmp(key, from) >= 0 && !(from = seek_other_terms(s, key)).p)
+                return 1;
+            int r = bytes_eq(key, from) ? check_entry(s, entries[i]) : lookup_step(s->x, key.n);
             if (r > 0)
-                *ret_key = key_of_entry(entries[i]);
+                *ret_key = key;
             if (r != 0)
                 return r;
         }
@@ -126,26 +177,19 @@ static int co_fn seek_collected(memtable_source *s, bytes from, bytes *ret_key)
 static int co_fn scan_rows(memtable_source *s, bytes from, bytes *ret_key)
 {
     lookup *x = s->x;
-    bool is_new = !s->rows;
-    if (is_new)
-        s->rows = memtable_iter_new(s->m, &s->arena);
-    if (is_new || (memtable_iter_valid(s->rows) && bytes_cmp(memtable_iter_key(s->rows), from) < 0))
-        memtable_iter_seek(s->rows, from, false);
+    seek_rows(s, from);
     for (unsigned i = 0; i < ROWS_PER_BATCH; i++, memtable_iter_next(s->rows)) {
         if (!memtable_iter_valid(s->rows))
             return 1;
-        bytes key = memtable_iter_key(s->rows), value;
+        bytes key = memtable_iter_key(s->rows);
         if (stripe_number(s->m, key) > s->stripe || lookup_is_past_key(x, key))
             return 1;
         x->memtable_entries += s->takes_writes && s->state == UNINDEXED;
-        int r = memtable_iter_value(s->rows, &x->scratch, &value, x->rq->err);
-        if (r == 0)
-            r = lookup_matches(x, key, value, DELETION_NONE);
-        int paced = r < 0 ? r : lookup_step(x, key.n + value.n);
+        int r = check_row(s);
         if (r > 0)
             *ret_key = key;
-        if (r != 0 || paced < 0)
-            return paced < 0 ? paced : r;
+        if (r != 0)
+            return r;
     }
     return 0;
 }
@@ -228,6 +272,19 @@ int co_fn memtable_source_seek(memtable_source *s, bytes from, bytes *ret_key)
         restart_collection(s);
     }
     return 0;
+}
+
+/* A range is tested on the row, because collecting its entries costs as much as it has matches. */
+int co_fn memtable_source_test(memtable_source *s, bytes key, bytes *next)
+{
+    if (s->x->q.terms.match == TERM_EQUAL) {
+        const bool is_behind = next->p && bytes_cmp(*next, key) < 0;
+        const int r = is_behind ? memtable_source_seek(s, key, next) : 0;
+        return r < 0 ? r : bytes_eq(*next, key);
+    }
+    seek_rows(s, key);
+    *next = memtable_iter_valid(s->rows) ? memtable_iter_key(s->rows) : BYTES_NULL;
+    return bytes_eq(*next, key) ? check_row(s) : 0;
 }
 
 memtable_source *memtable_source_new(lookup *x, memtable *m, bool takes_writes)

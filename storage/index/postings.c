@@ -314,7 +314,7 @@ static int co_fn open_range(postings *p, uint64_t from)
 static int co_fn open_term(postings *p, uint64_t from)
 {
     bool is_last;
-    terms_key_begin(&p->key, p->segment, 0, p->x->q.terms.from);
+    terms_key_begin(&p->key, p->segment, 0, p->term);
     bytes name = arena_copy(&p->arena, buf_view(&p->key));
     terms_key_end(&p->key, from);
     int r = sstable_iter_seek(p->it, buf_view(&p->key), false, p->x->rq->err);
@@ -363,7 +363,7 @@ static int co_fn seek_in_segment(postings *p, uint64_t from, uint64_t *ret)
     return r;
 }
 
-int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret)
+static int co_fn seek_own(postings *p, uint64_t from, uint64_t *ret)
 {
     *ret = NO_POSTING;
     for (; p->segment < p->file->segments.n; p->segment++) {
@@ -374,6 +374,33 @@ int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret)
         close_segment(p);
     }
     return 0;
+}
+
+/* Finds the first posting at or after `from` in the first of the other lists that lacks `from`. */
+static int co_fn seek_others(postings *p, uint64_t from, uint64_t *ret)
+{
+    int r = 0;
+    *ret = from;
+    for (size_t i = 0; i < p->others.n && r == 0 && *ret == from; i++) {
+        p->others.p[i].last = p->last;
+        r = seek_own(&p->others.p[i], from, ret);
+    }
+    return r;
+}
+
+int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret)
+{
+    int r = seek_own(p, from, ret);
+    while (r == 0 && p->others.n && *ret != NO_POSTING && *ret <= p->last) {
+        r = seek_others(p, *ret, &from);
+        p->lead += from == *ret ? 1 : -1;
+        if (r < 0 || from == *ret)
+            break;
+        *ret = NO_POSTING;
+        if (from != NO_POSTING && (r = lookup_step(p->x, 0)) == 0)
+            r = seek_own(p, from, ret);
+    }
+    return r;
 }
 
 void postings_reject(postings *p)
@@ -419,7 +446,7 @@ unsigned postings_peek_blocks(const postings *p, uint32_t from, uint32_t to, uin
                               unsigned n)
 {
     block_list b = {from, to, ret, .most = n};
-    for (size_t i = 0; i < p->heap.n && n; i++)
+    for (size_t i = 0; i < p->heap.n && n && p->lead >= 0; i++)
         if (p->heap.p[i]->at != NO_POSTING)
             peek_list(*p->heap.p[i], &b);
     return b.n;
@@ -427,16 +454,32 @@ unsigned postings_peek_blocks(const postings *p, uint32_t from, uint32_t to, uin
 
 /* ---- life cycle ---- */
 
-void postings_init(postings *p, lookup *x, const terms_file *f)
+static void init_own(postings *p, lookup *x, const terms_file *f, bytes term)
 {
-    *p = (postings){x, f, .last = NO_POSTING, .turn_blocks = FIRST_TURN_BLOCKS};
+    *p = (postings){x, f, term, .last = NO_POSTING, .turn_blocks = FIRST_TURN_BLOCKS};
     p->it = sstable_iter_new_for(f->table, x->rq->arena);
     sstable_iter_keep_blocks(p->it);
     arena_init(&p->arena, 1024);
 }
 
+void postings_init(postings *p, lookup *x, const terms_file *f)
+{
+    const term_search *s = &x->q.terms;
+    init_own(p, x, f, s->from);
+    for (const bytes *term = s->all.p; s->all.n && term < s->all.p + s->all.n; term++) {
+        if (bytes_eq(*term, s->from))
+            continue;
+        postings other;
+        init_own(&other, x, f, *term);
+        vec_push(&p->others, other);
+    }
+}
+
 void postings_done(postings *p)
 {
+    for (size_t i = 0; i < p->others.n; i++)
+        postings_done(&p->others.p[i]);
+    vec_done(&p->others);
     sstable_iter_free(p->it);
     buf_done(&p->key);
     arena_done(&p->arena);

@@ -8,6 +8,8 @@
  * The single terms at the ends of a wide range cost more than a short page. So at first the whole
  * groups around the ends are taken, and the caller checks the rows of their postings.
  *
+ * A search for several terms intersects their lists: each seeks to the others' next posting.
+ *
  * Owner:  embeds; postings_done. The file is borrowed.
  * Errors: those of lookup_step; ERR_CORRUPT, ERR_IO and ERR_NEEDS_MEMORY of the terms file.
  */
@@ -18,6 +20,9 @@
 typedef struct postings {
     lookup *x;
     const terms_file *file;
+    bytes term;                  /* of an equality */
+    vec(struct postings) others; /* of the search's further terms */
+    int64_t lead;                /* how many more of its own postings have matched than not */
     uint32_t segment;
     bool is_open;   /* the segment's lists are in the heap */
     bool overflows; /* it is cheaper to scan the rows up to `scan_until` */
@@ -50,7 +55,7 @@ int co_fn postings_seek(postings *p, uint64_t from, uint64_t *ret);
 void postings_reject(postings *p);
 /* Lists the first blocks in [from, to] that have postings, in ascending order, and returns their
  * number, at most n. It reads and changes nothing, so it misses the postings that are not loaded.
- */
+ * It lists none if the search's further terms have rejected most postings so far. */
 unsigned postings_peek_blocks(const postings *p, uint32_t from, uint32_t to, uint32_t *ret,
                               unsigned n);
 void postings_done(postings *p);

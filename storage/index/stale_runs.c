@@ -111,14 +111,20 @@ static stale_search *use_range(stale_runs *s, const term_search *terms)
     return t;
 }
 
+/* No term is a prefix of another, so different searches have different names. */
+static bytes name_of(const term_search *terms)
+{
+    return terms->joined.p ? terms->joined : terms->from;
+}
+
 /* Returns the record of stale postings for an equality search, and creates it if necessary. Returns
  * NULL if there is no room for another. */
 static stale_search *use_value(stale_runs *s, const term_search *terms)
 {
-    stale_search *t = map_get(&s->values, terms->from);
+    stale_search *t = map_get(&s->values, name_of(terms));
     if (t || s->values.n == VALUES_MAX)
         return t;
-    t = new_search(terms);
+    t = new_search(&(term_search){.match = TERM_EQUAL, .from = name_of(terms)});
     map_put(&s->values, t->terms.from, t);
     return t;
 }
@@ -128,7 +134,7 @@ static stale_search *use_value(stale_runs *s, const term_search *terms)
 static size_t list_covering(const stale_runs *s, const term_search *terms,
                             const stale_search *ret[static RANGES_MAX + 1])
 {
-    ret[0] = terms->match == TERM_EQUAL ? map_get(&s->values, terms->from) : NULL;
+    ret[0] = terms->match == TERM_EQUAL ? map_get(&s->values, name_of(terms)) : NULL;
     size_t n = ret[0] != NULL;
     for (size_t i = 0; i < s->ranges.n; i++)
         if (contains(&s->ranges.p[i]->terms, terms))

@@ -73,26 +73,16 @@ void candidates_intersect(candidates *iter, const term_search *terms)
 }
 
 /* Whether a row that fails the search certainly has no term of the lookup, so that its entry is
- * stale. False if the search has several patterns, or a truncated bound. */
+ * stale. False if the search has several patterns, or a truncated bound. Very many words are
+ * not worth remembering. */
 static bool is_lookup_exact(const candidate_source *s)
 {
     const term_search *terms = &s->lookup.terms;
     const index_search *search = &s->clause->search;
-    if ((search->n != 1 && !s->word.n) || terms->match == TERM_ANY || terms->accepts)
-        return false;
-    return terms->match == TERM_EQUAL ||
-           (terms->from.n < INDEX_FORM_MAX && search->to.n < INDEX_FORM_MAX);
-}
-
-bool candidates_have_word_of(const candidates *iter, bytes key, const row *r, arena *scratch)
-{
-    for (unsigned i = 0; i < iter->n; i++) {
-        const candidate_source *s = &iter->sources[i];
-        if (s->word.n && index_search_matches(iter->q.table, s->clause->index, &s->word, key, r,
-                                              iter->q.cmd->now_s, scratch))
-            return true;
-    }
-    return false;
+    if (terms->match == TERM_EQUAL)
+        return terms->joined.n <= INDEX_LONG_SIZE;
+    return terms->match == TERM_RANGE && search->n == 1 && !terms->accepts &&
+           terms->from.n < INDEX_FORM_MAX && search->to.n < INDEX_FORM_MAX;
 }
 
 /* Reports to storage that the index entries from `first` to `last` are stale. An intersected union
@@ -183,13 +173,12 @@ void candidates_init(candidates *iter, const index_query *q, bool names_rows)
 
 static int co_fn choose_term(const index_query *q, candidate_source *s)
 {
-    const index_search *search = &s->clause->search;
-    const unsigned n = search->n;
+    const unsigned n = s->lookup.terms.all.n;
     index_lookup *lookups = arena_array(q->rq->arena, index_lookup, n);
     index_estimate *estimates = arena_array(q->rq->arena, index_estimate, n);
     for (unsigned i = 0; i < n; i++) {
         lookups[i] = s->lookup;
-        lookups[i].terms.from = index_term(search->terms[i], q->rq->arena);
+        lookups[i].terms.from = lookups[i].terms.joined = s->lookup.terms.all.p[i];
         lookups[i].other = NULL;
         estimates[i].lookup = &lookups[i];
     }
@@ -197,7 +186,6 @@ static int co_fn choose_term(const index_query *q, candidate_source *s)
     if (r < 0)
         return r;
     s->lookup.terms.from = lookups[r].terms.from;
-    s->word = (index_search){INDEX_EQUAL, 1, search->terms + r};
     return 0;
 }
 
@@ -205,8 +193,7 @@ int co_fn candidates_choose_terms(candidates *iter)
 {
     int r = 0;
     for (unsigned i = 0; i < iter->n && r == 0; i++)
-        if (iter->sources[i].lookup.terms.match == TERM_EQUAL &&
-            iter->sources[i].clause->search.n > 1)
+        if (iter->sources[i].lookup.terms.all.n > 1)
             r = choose_term(&iter->q, &iter->sources[i]);
     return r;
 }

@@ -16,7 +16,6 @@ typedef struct candidate_source {
     const clause_search *clause;
     table_indexer indexer;
     index_lookup lookup;
-    index_search word; /* the one word looked up in a search for several; zero: none was chosen */
     index_cursor *cursor; /* NULL until it is opened */
     bytes head;           /* the key that the cursor found last; null: the cursor is exhausted */
 } candidate_source;
@@ -39,7 +38,7 @@ typedef struct candidates {
  * list partitions. They begin at the command's start or resume position. The rows of a reversed
  * read still ascend, from the start of its slices. */
 void candidates_init(candidates *iter, const index_query *q, bool names_rows);
-/* For each search for several words, chooses the rarest word as the one to look up. */
+/* For each search for several words, chooses the rarest word to lead the intersection. */
 int co_fn candidates_choose_terms(candidates *iter);
 int candidates_open(candidates *iter);
 /* Opens the lookups again, at their start. */
@@ -53,9 +52,6 @@ int co_fn candidates_next(candidates *x, arena *a, index_position *ret);
 /* Intersects the remaining candidates with another search, which skips most rows that do not match
  * both. */
 void candidates_intersect(candidates *iter, const term_search *terms);
-/* Whether the row contains the one word by which a search for several words is looked up in the
- * index. If so, the row's index entry is not stale. */
-bool candidates_have_word_of(const candidates *iter, bytes key, const row *r, arena *scratch);
 /* Reports to storage that the index entries of all rows from `first` to `last` are stale. No
  * candidate between the two may have been skipped, so `jumps` must have been equal for both. */
 void co_fn candidates_mark_stale(candidates *iter, index_position first, index_position last);

@@ -10,6 +10,7 @@ typedef struct reconciling {
     read_result *found; /* the candidates */
     read_result **now;  /* each candidate partition, as read again at the consistency level */
     bool *is_whole;     /* for each partition: it is read and matched as a whole, not row by row */
+    arena *scratch;     /* for testing one row */
 } reconciling;
 
 /* Makes the command select the partition's candidate rows, one slice for each. */
@@ -47,7 +48,8 @@ static bool matches_partition(const reconciling *x, uint32_t i)
 {
     const partition bare = {.key = x->found->partitions[i].key};
     const partition *p = x->now[i]->n_partitions ? x->now[i]->partitions : &bare;
-    return index_matcher_has_partition(x->matcher, p, x->rq->arena);
+    arena_reset(x->scratch);
+    return index_matcher_has_partition(x->matcher, p, x->scratch);
 }
 
 /* Whether the result continues after a partition, ends after it, or ends inside it. */
@@ -65,8 +67,9 @@ static row *empty_row(const reconciling *x, bytes clustering)
 static bool is_match(const reconciling *x, const partition *p, const row *r)
 {
     const read_command *c = x->q->command;
+    arena_reset(x->scratch);
     return row_is_live(r, c->now_s) && read_command_selects(c, r->clustering) &&
-           index_matcher_has_row(x->matcher, p->key, r, x->rq->arena);
+           index_matcher_has_row(x->matcher, p->key, r, x->scratch);
 }
 
 /* Keeps the candidates that still match. If the candidates had filled the partition's limit and no
@@ -163,9 +166,11 @@ int co_fn index_reconcile_by_key(const index_query *q, const read_request *from,
 {
     const uint32_t n = merged->n_partitions;
     const index_matcher *m = &q->matcher;
-    arena *a = q->rq->arena;
+    arena *a = q->rq->arena, scratch;
+    arena_init(&scratch, 4 << 10);
     reconciling x = {
-        q->c, q->rq, from, m, merged, arena_array(a, read_result *, n), arena_array(a, bool, n)};
+        q->c,    q->rq, from, m, merged, arena_array(a, read_result *, n), arena_array(a, bool, n),
+        &scratch};
     memset(x.is_whole, !m->names_rows, n * sizeof *x.is_whole);
     int r = read_again(&x, false);
     if (r == 0 && m->names_rows && m->names_partitions) {
@@ -175,5 +180,6 @@ int co_fn index_reconcile_by_key(const index_query *q, const read_request *from,
     }
     if (r == 0 && n)
         keep_all(&x);
+    arena_done(&scratch);
     return r;
 }

@@ -23,12 +23,15 @@ enum {
     /* A scan pays off if more than one row in CANDIDATES_ONE_IN is a candidate, and more than one
      * in TAKEN_ONE_IN enters the page. If fewer enter it, an intersection may skip the others. */
     CANDIDATES_ONE_IN = 5,
-    TAKEN_ONE_IN = 20
+    TAKEN_ONE_IN = 20,
+    /* Analyzing this much text costs as much as reading a match by its key. */
+    ANALYZED_BYTES_PER_MATCH = 16
 };
 
 typedef struct index_scan {
     index_query q; /* its request has the arena of the current step */
     arena ahead;   /* the base rows that were read last */
+    arena scratch; /* see row_scratch */
     index_reader reader;
     index_plan *plan;
     candidates *rows, *partitions; /* of the plan's chosen clause; only a union has both */
@@ -66,10 +69,17 @@ static bytes reversed_position(const index_scan *x)
 
 /* ---- base rows ---- */
 
-static bool is_match(const index_scan *x, const partition *p, const row *r)
+/* Returns an empty arena for testing one row. */
+static arena *row_scratch(index_scan *x)
+{
+    arena_reset(&x->scratch);
+    return &x->scratch;
+}
+
+static bool is_match(index_scan *x, const partition *p, const row *r)
 {
     return r && row_is_live(r, x->q.cmd->now_s) &&
-           index_matcher_has_row(&x->q.matcher, p->key, r, x->q.rq->arena);
+           index_matcher_has_row(&x->q.matcher, p->key, r, row_scratch(x));
 }
 
 static void co_fn end_stale_run(index_scan *x)
@@ -97,14 +107,13 @@ static void co_fn take_named_row(index_scan *x, const index_row *row)
     const struct row *r = p && p->n_rows ? p->rows[0] : NULL;
     x->page.out->sstables += found->sstables;
     x->page.bytes += index_page_row_bytes(r);
-    const bool matches = is_match(x, p, r);
-    if (!matches && !(r && candidates_have_word_of(x->rows, p->key, r, x->q.rq->arena))) {
+    if (!is_match(x, p, r)) {
         x->plan->stale++;
         extend_stale_run(x, row);
         return;
     }
     end_stale_run(x);
-    if (matches && index_plan_check_row(x->plan, p, r, x->q.rq->arena))
+    if (index_plan_check_row(x->plan, p, r, row_scratch(x)))
         index_page_take_row(&x->page, p, r);
 }
 
@@ -140,7 +149,7 @@ static int co_fn take_named_partition(index_scan *x, bytes key)
         x->page.bytes += index_page_row_bytes(p->rows[i]);
     const bool has_static = x->q.matcher.reads_static && p->static_row;
     if ((!found->live_rows && !found->more && !has_static) ||
-        !index_matcher_has_partition(&x->q.matcher, p, x->q.rq->arena))
+        !index_matcher_has_partition(&x->q.matcher, p, row_scratch(x)))
         return 0;
     partition *to = index_page_partition(&x->page, p);
     for (uint32_t i = 0; i < p->n_rows; i++)
@@ -364,7 +373,7 @@ static bool take_scanned(index_scan *x, const partition *p, scan_tally *tally)
             continue;
         x->page.bytes += ENTRY_BYTES + p->key.n + size;
         tally->matches++;
-        if (!index_plan_check_row(x->plan, p, r, x->q.rq->arena))
+        if (!index_plan_check_row(x->plan, p, r, row_scratch(x)))
             continue;
         index_page_take_row(&x->page, p, r);
         tally->taken++;
@@ -422,11 +431,14 @@ static int co_fn scan_rows(index_scan *x, bool *ret_finished)
     int r = storage_read(x->q.c->storage, &rq, &own, &found);
     if (r < 0)
         return r;
+    const uint64_t analyzed_before = index_matcher_analyzed_bytes(&x->q.matcher);
     *ret_finished = take_all_scanned(x, found, &tally) && !found->more;
+    const uint64_t analyzed = index_matcher_analyzed_bytes(&x->q.matcher) - analyzed_before;
     x->checked += tally.matches;
     x->page.out->sstables += found->sstables;
-    x->dense.is_on =
-        tally.matches * CANDIDATES_ONE_IN > tally.rows && tally.taken * TAKEN_ONE_IN > tally.rows;
+    x->dense.is_on = tally.matches * CANDIDATES_ONE_IN > tally.rows &&
+                     tally.taken * TAKEN_ONE_IN > tally.rows &&
+                     analyzed < ANALYZED_BYTES_PER_MATCH * tally.matches;
     x->dense.takes_most = 2 * tally.taken > tally.rows && 2 * tally.taken_bytes > tally.bytes;
     x->dense.probe_at = (uint64_t)PROBE_GROWTH * x->page.out->live_rows + 1;
     if (!x->q.cmd->reversed)
@@ -490,6 +502,7 @@ int co_fn index_scan_run(index_plan *plan, read_result **ret)
                     .dense.probe_at = FIRST_PROBE_AT};
     arena_init(&step, 4 << 10);
     arena_init(&x.ahead, 4 << 10);
+    arena_init(&x.scratch, 4 << 10);
     own.arena = &step;
     x.q.rq = &own;
     *ret = arena_new(q->rq->arena, read_result);
@@ -502,6 +515,7 @@ int co_fn index_scan_run(index_plan *plan, read_result **ret)
     last_candidates_done(&x.backward);
     row_cursors_done(&x.reader.cursors);
     arena_done(&x.ahead);
+    arena_done(&x.scratch);
     arena_done(&step);
     return r;
 }

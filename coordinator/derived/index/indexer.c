@@ -8,7 +8,7 @@
 #include "model/index/vector_options.h"
 
 enum { TERMS_VERSION = 1 }; /* raise it when the terms of a row change, to rebuild all indexes */
-enum { NAMED_ANALYZER = 0x80 };
+enum { NAMED_ANALYZER = 0xc0 }; /* likewise for the indexes with index_analyzer */
 
 bool index_has_terms(const index_def *ix)
 {
@@ -22,12 +22,18 @@ uint64_t index_number(const index_def *ix)
 
 /* ---- the terms of rows ---- */
 
+/* Only an index on a partition key column needs the key. */
+static bytes key_for_index(const table_indexer *x, bytes prefix, arena *a)
+{
+    return x->index->column->kind == COLUMN_PARTITION
+               ? key_decode_partition(x->partitioner, prefix, a)
+               : BYTES_NULL;
+}
+
 static term_list terms_of_row(const indexer *base, bytes prefix, const row *r, arena *a)
 {
     const table_indexer *x = (const table_indexer *)base;
-    bytes key = x->index->column->kind == COLUMN_PARTITION
-                    ? key_decode_partition(x->partitioner, prefix, a)
-                    : BYTES_NULL;
+    const bytes key = key_for_index(x, prefix, a);
     index_values values = index_values_of(x->table, x->index, key, r, a);
     term_list terms = {values.n, arena_alloc(a, values.n * sizeof *terms.p)};
     for (uint32_t i = 0; i < values.n; i++)
@@ -38,7 +44,7 @@ static term_list terms_of_row(const indexer *base, bytes prefix, const row *r, a
 /* Returns a hash of everything that determines an index's terms. The id covers the options and the
  * target. The types are included because a column's type can be altered or merged. Mapped addresses
  * count as blobs, so that the files of 0.6.0, which did not map them, are rebuilt. 0.7.0 ignores
- * index_analyzer, so the releases must not share the files of an index with that option. */
+ * index_analyzer, and 0.8.0 (version 0x81) has other terms for it. */
 static uint64_t definition_of(const index_def *ix)
 {
     const type *t = ix->column->type;
@@ -74,16 +80,42 @@ indexer *table_indexer_new(partitioner p, const schema *s, const table *t, const
 
 /* ---- searches ---- */
 
-typedef struct pattern {
-    const index_def *index;
-    const index_search *search;
-} pattern;
-
 /* Only its row shows whether a value matches whose term was cut. */
-static bool pattern_accepts(const void *arg, bytes term, arena *scratch)
+static bool pattern_accepts(const term_search *s, bytes term, arena *scratch)
 {
-    const pattern *p = arg;
-    return term.n > INDEX_FORM_MAX || index_form_matches(p->index, p->search, term, scratch);
+    const table_indexer *x = (const table_indexer *)s->index;
+    return term.n > INDEX_FORM_MAX || index_form_matches(x->index, s->arg, term, scratch);
+}
+
+static bool row_has_word(const term_search *s, bytes prefix, const row *r, arena *scratch)
+{
+    const table_indexer *x = (const table_indexer *)s->index;
+    index_search word = *(const index_search *)s->arg;
+    for (const bytes *term = s->all.p; !bytes_eq(*term, s->from); term++)
+        word.finders++;
+    word.n = 1;
+    const int64_t before_expiry_s = 0; /* an expired value has its terms too */
+    searched_row searched = {x->table, key_for_index(x, prefix, scratch), r, before_expiry_s,
+                             scratch};
+    return index_search_matches(x->index, &word, &searched);
+}
+
+/* All words of a row come from one cell, so they are in the same memtable or SSTable. */
+static term_search search_words(const indexer *by, const index_search *s, arena *a)
+{
+    const term_list all = {s->n, arena_array(a, bytes, s->n)};
+    buf joined = {0};
+    for (uint32_t i = 0; i < s->n; i++) {
+        all.p[i] = index_term(s->terms[i], a);
+        buf_bytes(&joined, all.p[i]);
+    }
+    return (term_search){by,
+                         TERM_EQUAL,
+                         all.p[0],
+                         .arg = s,
+                         .is_in_row = row_has_word,
+                         .all = all,
+                         .joined = buf_finish(&joined, a)};
 }
 
 static bytes cut_bound(bytes form)
@@ -108,6 +140,8 @@ term_search table_indexer_search(const table_indexer *x, const index_search *s, 
     const indexer *by = &x->base;
     if (!s->n || (x->index->analyzer && s->match == INDEX_RANGE))
         return (term_search){by, TERM_ANY};
+    if (s->match == INDEX_EQUAL && s->finders)
+        return search_words(by, s, a);
     if (s->match == INDEX_EQUAL)
         return (term_search){by, TERM_EQUAL, index_term(s->terms[0], a)};
     if (s->match == INDEX_RANGE)
@@ -118,7 +152,5 @@ term_search table_indexer_search(const table_indexer *x, const index_search *s, 
         bytes prefix = cut_bound(bytes_of(form.p, form.n - 2)); /* without its terminator, 00 01 */
         return (term_search){by, TERM_RANGE, prefix, end_of_prefix(prefix, a)};
     }
-    pattern *p = arena_new(a, pattern);
-    *p = (pattern){x->index, s};
-    return (term_search){by, TERM_RANGE, BYTES_EMPTY, BYTES_NULL, pattern_accepts, p};
+    return (term_search){by, TERM_RANGE, BYTES_EMPTY, BYTES_NULL, pattern_accepts, s};
 }

@@ -246,6 +246,34 @@ static void further_conditions_cost_little(void **state)
                  &(plan_case){i, i % 5 != 0, i % PLACEMENTS, widths[i / PLACEMENTS]});
 }
 
+/* The first candidates fail the range, which is then intersected. */
+static void co_fn check_unflushed_range(test_node *n, void *arg)
+{
+    plan_case *c = arg;
+    c->node = n;
+    create_table(c);
+    for (unsigned from = 0; from < 4 * ROWS; from += BATCH_ROWS) {
+        buf text = {0};
+        buf_str(&text, "BEGIN UNLOGGED BATCH ");
+        for (unsigned row = from; row < from + BATCH_ROWS; row++)
+            buf_printf(&text, "UPDATE ks.t SET customer = %u, price = %u WHERE p = %u AND c = 0; ",
+                       row % 64, row % 5, row);
+        buf_str(&text, "APPLY BATCH");
+        run_buffer(c, &text);
+    }
+    buf text = {0};
+    buf_str(&text, "SELECT c FROM ks.t WHERE customer = 7 AND price > 3 LIMIT 30");
+    const query_cost cost = measure_text(c, &text);
+    assert_int_equal(cost.rows, 30);
+    assert_in_range(cost.total - READ_COST * cost.reads, 30, ROWS / 5);
+}
+
+static void an_unflushed_range_is_tested_on_the_rows_of_an_equality(void **state)
+{
+    (void)state;
+    node_run(1, check_unflushed_range, &(plan_case){1, true});
+}
+
 /* ---- stale entries ---- */
 
 static void co_fn set_status(const plan_case *c, const char *using, unsigned status, bool of_few)
@@ -450,6 +478,7 @@ TEST_MAIN()
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(further_conditions_cost_little),
+        cmocka_unit_test(an_unflushed_range_is_tested_on_the_rows_of_an_equality),
         cmocka_unit_test(further_conditions_cost_little_after_overwrites),
         cmocka_unit_test(stale_entries_are_read_once),
         cmocka_unit_test(a_second_condition_does_not_hide_stale_entries),

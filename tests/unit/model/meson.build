@@ -18,5 +18,6 @@ unit_programs += {'model': {
     'type_key': ['test_type_key.c'],
     'type_text': ['test_type_text.c'],
     'view-rows': ['test_view_rows.c'],
+    'word-finder': ['test_word_finder.c'],
   },
 }}
