@@ -93,12 +93,11 @@ static atomic_uint *scans_without_digests(const reading *x)
     return request_stats_scans_without_digests(x->c, x->rq->env, &x->q->command->table);
 }
 
-/* Whether a scan asks its other replicas only for digests. An index query seldom returns much, and
- * at EACH_QUORUM no spare replica could replace the one that has the data. */
+/* Whether a scan asks its other replicas only for digests. At EACH_QUORUM no spare replica could
+ * replace the one that has the data. */
 static bool scan_takes_digests(const reading *x)
 {
-    return !x->q->command->index.value.p && x->q->plan.cl != CL_EACH_QUORUM &&
-           !*scans_without_digests(x);
+    return x->q->plan.cl != CL_EACH_QUORUM && !*scans_without_digests(x);
 }
 
 static void reading_ask(reading *x, unsigned i, bool data)
