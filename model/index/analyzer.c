@@ -96,7 +96,7 @@ static bytes to_ascii(bytes text, arena *a)
     return buf_finish(&out, a);
 }
 
-bytes analyzer_lower_ascii(bytes text, arena *a)
+static bytes lower_ascii(bytes text, arena *a)
 {
     uint8_t *lower = arena_alloc(a, text.n);
     for (size_t i = 0; i < text.n; i++)
@@ -108,7 +108,7 @@ bytes analyzer_lower_ascii(bytes text, arena *a)
 static bytes fold_lower(bytes text, arena *a)
 {
     if (unicode_is_ascii(text))
-        return analyzer_lower_ascii(text, a);
+        return lower_ascii(text, a);
     buf out = {0};
     for (size_t i = 0; i < text.n;) {
         ucs4_t c;
@@ -121,7 +121,7 @@ static bytes fold_lower(bytes text, arena *a)
 static bytes fold_upper(bytes text, arena *a)
 {
     if (unicode_is_ascii(text))
-        return analyzer_lower_ascii(text, a);
+        return lower_ascii(text, a);
     size_t n = 0;
     uint8_t *p = u8_toupper(text.p, text.n, NULL, NULL, NULL, &n);
     return fold_lower(take_text(p, n, a), a);

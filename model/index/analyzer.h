@@ -58,8 +58,6 @@ bytes analyzer_normalize(const analyzer *an, bytes text, arena *a);
 /* Applies all steps of the analyzer. Without a tokenizer there is exactly one term; with one, no
  * term is empty. */
 text_terms analyzer_terms(const analyzer *an, bytes text, arena *a);
-/* Converts the letters A to Z to lower case, and leaves all other bytes. */
-bytes analyzer_lower_ascii(bytes text, arena *a);
 
 bool analyzer_has_stemmer(const char *language);
 bool analyzer_has_filter(const analyzer *an, term_filter filter);

@@ -1,5 +1,9 @@
 #include "model/index/word_finder.h"
 
+#include <endian.h>
+#include <strings.h>
+#include <sys/param.h>
+
 #include "base/buf.h"
 #include "base/unicode.h"
 
@@ -11,13 +15,12 @@ enum {
     TRIES_MIN = 4,
     BYTES_PER_TRY = 64
 };
+#define CASE_BIT 0x20
 
 struct searched_text {
     const analyzer *analyzer;
     arena *arena;
     bytes text;
-    bytes lower; /* see analyzer_lower_ascii; null until it is needed */
-    bool is_ascii;
     size_t tries; /* how many more pieces may be analyzed alone */
     bool has_all, has_foreign;
     text_terms all, foreign; /* the terms of the text, and of its pieces that are not ASCII */
@@ -32,7 +35,7 @@ typedef struct known_piece {
 struct word_finder {
     index_match match;
     bytes part;
-    bytes clue;   /* how a matching word is likely to begin, in lower case; empty: unknown */
+    bytes clue;   /* how a matching word is likely to begin, in either case; empty: unknown */
     bool is_sure; /* each matching ASCII word begins so */
     arena *arena;
     known_piece *known; /* by their hashes; NULL until it is needed */
@@ -50,14 +53,64 @@ bool text_matches(bytes text, index_match match, bytes part)
     return !memcmp(text.p + (match == INDEX_SUFFIX ? text.n - part.n : 0), part.p, part.n);
 }
 
+/* ---- scanning, 16 bytes at a time ---- */
+
+typedef uint8_t lanes __attribute__((vector_size(16)));
+
+/* The bytes after the end of the text are zero. */
+static inline lanes load_lanes(bytes text, size_t at)
+{
+    lanes whole, last = {0};
+    if (at + sizeof whole <= text.n)
+        return *(lanes *)memcpy(&whole, text.p + at, sizeof whole);
+    memcpy(&last, text.p + at, text.n - at);
+    return last;
+}
+
+/* Returns the position of the first lane that is not zero, or the number of lanes. */
+static inline size_t find_set_lane(lanes all)
+{
+    uint64_t halves[2];
+    memcpy(halves, &all, sizeof all);
+    if (!(halves[0] | halves[1]))
+        return sizeof all;
+    return halves[0] ? (size_t)__builtin_ctzll(le64toh(halves[0])) / 8
+                     : (size_t)__builtin_ctzll(le64toh(halves[1])) / 8 + 8;
+}
+
+/* Returns the first position from `at` on of a byte that is not ASCII, or text.n. */
+static size_t find_foreign_byte(bytes text, size_t at)
+{
+    for (; at < text.n; at += sizeof(lanes)) {
+        const size_t lane = find_set_lane(load_lanes(text, at) & 0x80);
+        if (lane < sizeof(lanes))
+            return at + lane;
+    }
+    return text.n;
+}
+
+/* Returns the first position from `at` on where the text may have the first and the last byte of
+ * `part` in either case, or text.n. */
+static size_t find_ends(bytes text, size_t at, bytes part)
+{
+    const uint8_t first = part.p[0] | CASE_BIT, last = part.p[part.n - 1] | CASE_BIT;
+    for (; at + part.n <= text.n; at += sizeof(lanes)) {
+        const size_t lane =
+            find_set_lane((lanes)(((load_lanes(text, at) | CASE_BIT) == first) &
+                                  ((load_lanes(text, at + part.n - 1) | CASE_BIT) == last)));
+        if (lane < sizeof(lanes))
+            return at + lane + part.n <= text.n ? at + lane : text.n;
+    }
+    return text.n;
+}
+
 /* ---- texts and their pieces ---- */
 
 searched_text *searched_text_new(const analyzer *an, bytes text, arena *a)
 {
     searched_text *t = arena_alloc(a, sizeof *t);
-    *t = (searched_text){an, a, text, .is_ascii = unicode_is_ascii(text),
-                         .tries = TRIES_MIN + text.n / BYTES_PER_TRY};
-    if (!t->is_ascii && !unicode_is_valid(text)) /* such a text is not split */
+    *t = (searched_text){an, a, text, TRIES_MIN + text.n / BYTES_PER_TRY};
+    if (!unicode_is_valid(text)) /* such a text is not split */
         searched_text_terms(t);
     return t;
 }
@@ -95,26 +148,25 @@ static size_t end_of_piece(bytes text, bytes piece)
     return (size_t)(piece.p - text.p) + piece.n;
 }
 
-/* Returns the pieces that are not ASCII, each on a line. */
+/* Returns the pieces that are not ASCII, each on a line, or null if there are none. */
 static bytes join_foreign_pieces(bytes text, arena *a)
 {
     buf joined = {0};
-    for (size_t at = 0; at < text.n; at++) {
-        if (text.p[at] < 0x80)
-            continue;
+    for (size_t at = 0; (at = find_foreign_byte(text, at)) < text.n;) {
         const bytes piece = piece_at(text, at);
         buf_bytes(&joined, piece);
         buf_u8(&joined, '\n');
         at = end_of_piece(text, piece);
     }
-    return buf_finish(&joined, a);
+    return joined.n ? buf_finish(&joined, a) : BYTES_NULL;
 }
 
 /* ---- clues ---- */
 
 static bool ends_with(bytes text, const char *ending)
 {
-    return text_matches(text, INDEX_SUFFIX, bytes_str(ending));
+    const size_t n = strlen(ending);
+    return text.n >= n && !strncasecmp((const char *)text.p + text.n - n, ending, n);
 }
 
 /* Returns how many last letters of an English stem may differ from its word, as in "happi",
@@ -137,10 +189,9 @@ word_finder *word_finder_new(const analyzer *an, index_match match, bytes part, 
 {
     word_finder *f = arena_alloc(a, sizeof *f);
     *f = (word_finder){match, part, .arena = a};
-    if (an->tokenizer == TOKENIZE_DELIMITER || (match != INDEX_EQUAL && match != INDEX_PREFIX) ||
-        !part.n || is_space(part.p[0]))
+    if (an->tokenizer == TOKENIZE_DELIMITER || (match != INDEX_EQUAL && match != INDEX_PREFIX))
         return f;
-    f->clue = analyzer_lower_ascii(part, a);
+    f->clue = part;
     f->is_sure = !an->stemmer || stems_english(an);
     for (size_t n = an->stemmer ? count_changed_letters(f->clue) : 0; n && f->clue.n > 1; n--)
         f->clue.n--;
@@ -171,8 +222,9 @@ static bool is_in_whole(word_finder *f, searched_text *t)
 
 static bool is_in_foreign_pieces(word_finder *f, searched_text *t)
 {
-    if (!t->is_ascii && !t->has_foreign)
-        t->foreign = analyze(f, t, join_foreign_pieces(t->text, t->arena));
+    const bytes pieces = t->has_foreign ? BYTES_NULL : join_foreign_pieces(t->text, t->arena);
+    if (pieces.p)
+        t->foreign = analyze(f, t, pieces);
     t->has_foreign = true;
     return is_among(f, t->foreign);
 }
@@ -192,7 +244,7 @@ static bool is_in_piece(word_finder *f, searched_text *t, bytes piece)
     known_piece *known = piece.n <= KNOWN_PIECE_BYTES ? slot_of_piece(f, piece) : NULL;
     if (known && bytes_eq(bytes_of(known->text, known->n), piece))
         return known->has_term;
-    t->tries -= 1 + piece.n / BYTES_PER_TRY < t->tries ? 1 + piece.n / BYTES_PER_TRY : t->tries;
+    t->tries -= MIN(1 + piece.n / BYTES_PER_TRY, t->tries);
     const bool has_term = is_among(f, analyze(f, t, piece));
     if (known) {
         *known = (known_piece){.n = (uint8_t)piece.n, .has_term = has_term};
@@ -201,14 +253,21 @@ static bool is_in_piece(word_finder *f, searched_text *t, bytes piece)
     return has_term;
 }
 
-/* Returns the first piece from `from` on in which a word may begin with the clue, or null. */
-static bytes next_likely_piece(const word_finder *f, const searched_text *t, size_t from)
+static bool begins_with_clue(const word_finder *f, bytes text, size_t at)
 {
-    const uint8_t *start = t->lower.p, *end = start + t->lower.n;
-    for (const uint8_t *at = start + from;
-         (at = memmem(at, (size_t)(end - at), f->clue.p, f->clue.n)); at++)
-        if (at == start || at[-1] < 'a' || at[-1] > 'z')
-            return piece_at(t->text, (size_t)(at - start));
+    for (size_t i = 0; i < f->clue.n; i++)
+        if ((text.p[at + i] ^ f->clue.p[i]) & ~CASE_BIT)
+            return false;
+    const uint8_t before = at ? text.p[at - 1] | CASE_BIT : 0;
+    return (before < 'a' || before > 'z') && !is_space(text.p[at]);
+}
+
+/* Returns the first piece from `at` on in which a word may begin with the clue, or null. */
+static bytes next_likely_piece(const word_finder *f, bytes text, size_t at)
+{
+    for (; (at = find_ends(text, at, f->clue)) < text.n; at++)
+        if (begins_with_clue(f, text, at))
+            return piece_at(text, at);
     return BYTES_NULL;
 }
 
@@ -216,10 +275,8 @@ bool word_finder_finds(word_finder *f, searched_text *text)
 {
     if (text->has_all || !f->clue.n)
         return is_in_whole(f, text);
-    if (!text->lower.p)
-        text->lower = analyzer_lower_ascii(text->text, text->arena);
-    for (bytes piece = next_likely_piece(f, text, 0); piece.p;
-         piece = next_likely_piece(f, text, end_of_piece(text->text, piece))) {
+    for (bytes piece = next_likely_piece(f, text->text, 0); piece.p;
+         piece = next_likely_piece(f, text->text, end_of_piece(text->text, piece))) {
         if (!text->tries)
             return is_in_whole(f, text);
         if (is_in_piece(f, text, piece))

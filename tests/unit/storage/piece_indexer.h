@@ -43,8 +43,8 @@ static inline bool search_takes_term(const term_search *s, bytes term)
 }
 
 /* For term_search.accepts. */
-static inline bool accept_most_terms(const void *arg, bytes term, arena *scratch)
+static inline bool accept_most_terms(const term_search *search, bytes term, arena *scratch)
 {
-    (void)arg, (void)scratch;
+    (void)search, (void)scratch;
     return !term.n || term.p[term.n - 1] % 8 != 3;
 }
