@@ -65,6 +65,15 @@ def serving(address: str = ADDRESS, seed: str = ADDRESS, options: Sequence[str] 
         yield Cassandra(process, address, pathlib.Path(home), port)
 
 
+@contextlib.contextmanager
+def ring(nodes: int, options: Sequence[str] = (), version: str = VERSION, settings: str = "") -> Iterator[list[Cassandra]]:
+    """The ring is new, so no node streams; but to hear of the others takes a loaded machine some seconds."""
+    if nodes > 1:
+        options = (*options, "-Dcassandra.auto_bootstrap=false", "-Dcassandra.ring_delay_ms=10000")
+    with contextlib.ExitStack() as ends:
+        yield [ends.enter_context(serving(f"127.0.13.{i + 1}", ADDRESS, options, version, settings)) for i in range(nodes)]
+
+
 def threads(process: Process, pattern: str) -> Iterator[tuple[int, float]]:
     """The id and the CPU time of each thread whose name matches."""
     for stat in pathlib.Path(f"/proc/{process.pid}/task").glob("*/stat"):

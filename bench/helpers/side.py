@@ -80,12 +80,8 @@ class Side(NamedTuple):
 
 @contextlib.contextmanager
 def cassandra(version: str, nodes: int, settings: str = "") -> Iterator[Side]:
-    """The ring is new, so no node streams; but to hear of the others takes a loaded machine some seconds."""
-    options = ("-Dcassandra.auto_bootstrap=false", "-Dcassandra.ring_delay_ms=10000") if nodes > 1 else ()
-    addresses = [f"127.0.13.{i + 1}" for i in range(nodes)]
-    with contextlib.ExitStack() as ends:
-        running = [ends.enter_context(cassandra5.serving(a, addresses[0], options, version, settings)) for a in addresses]
-        yield Side("Cassandra", [c.process for c in running], ",".join(addresses), cassandra5.PORT,
+    with cassandra5.ring(nodes, version=version, settings=settings) as running:
+        yield Side("Cassandra", [c.process for c in running], ",".join(c.address for c in running), cassandra5.PORT,
                    directories=[c.home / "data" for c in running])
 
 

@@ -54,9 +54,9 @@ def jmx_options(address):
 
 
 @contextlib.contextmanager
-def storage_service(address):
+def storage_service(address, port=JMX_PORT):
     """A function that calls an operation of Cassandra's over JMX."""
-    with subprocess.Popen(['java', '-XX:TieredStopAtLevel=1', HERE / 'cassandra_jmx.java', f'{address}:{JMX_PORT}'],
+    with subprocess.Popen(['java', '-XX:TieredStopAtLevel=1', HERE / 'cassandra_jmx.java', f'{address}:{port}'],
                           text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         def call(*words):
             print(*words, file=process.stdin, flush=True)
