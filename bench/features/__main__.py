@@ -30,9 +30,8 @@ METHOD = (f"Figures are the CPU time of all servers for one operation, in the ch
 
 
 def arguments() -> argparse.Namespace:
-    listed = "\n".join(f"  {g.name:16}{g.cases.__doc__}{' Ilion only.' * g.ilion_only}" for g in GROUPS)
-    p = argparse.ArgumentParser(prog="bench/run features", description=__doc__, epilog=f"groups:\n{listed}",
-                                formatter_class=argparse.RawDescriptionHelpFormatter)
+    p = argparse.ArgumentParser(prog="bench/run features", description=__doc__)
+    p.add_argument("--list", action="store_true", help="only print the groups")
     p.add_argument("groups", nargs="*", metavar="GROUP", help="without one, all")
     p.add_argument("--row", metavar="REGEX", default="", type=lambda text: re.compile(text, re.IGNORECASE),
                    help="only the cases whose names match")
@@ -47,8 +46,11 @@ def arguments() -> argparse.Namespace:
     p.add_argument("--profile", metavar="DIR", type=pathlib.Path, help="keep a `perf record` of Ilion for each case")
     p.add_argument("--write", metavar="FILE", help="also put the tables into their section of this file")
     args = p.parse_args()
+    if args.list:
+        print("\n".join(f"{g.name:17}{g.cases.__doc__}{' Ilion only.' * g.ilion_only}" for g in GROUPS))
+        p.exit()
     if unknown := set(args.groups) - {g.name for g in GROUPS}:
-        p.error(f"there is no group {min(unknown)}; --help lists the groups")
+        p.error(f"there is no group {min(unknown)}; --list prints the groups")
     if args.write and (args.groups or args.row.pattern or args.size):
         p.error("a section is written whole, not by group, row or size")
     if args.alone and args.keep and not args.keep.exists():

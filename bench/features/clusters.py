@@ -27,11 +27,12 @@ PASSWORDS = {"authenticator": "PasswordAuthenticator", "authorizer": "CassandraA
 BOTH = {"auto_snapshot": False, "dynamic_data_masking_enabled": True, "batch_size_warn_threshold": "5000KiB",
         "batch_size_fail_threshold": "5000KiB", "unlogged_batch_across_partitions_warn_threshold": 10_000,
         "tombstone_warn_threshold": 100_000, "user_defined_functions_warn_timeout": "20s",
-        "user_defined_functions_fail_timeout": "30s",
-        **{f"{kind}request_timeout": "120s" for kind in ("", "read_", "range_", "write_", "counter_write_")}}
+        "user_defined_functions_fail_timeout": "30s", "read_request_timeout": "120s", "range_request_timeout": "120s"}
+ILION = {"write_request_timeout": "5s"}  # a join waits for as long
 CASSANDRA = {"sstable": {"selected_format": "bti"}, "memtable": {"configurations": {"default": {"class_name": "TrieMemtable"}}},
              "memtable_allocation_type": "offheap_objects", "native_transport_timeout": "120s", "cdc_enabled": True,
-             "cdc_block_writes": False, "user_defined_functions_enabled": True, "materialized_views_enabled": True}
+             "cdc_block_writes": False, "user_defined_functions_enabled": True, "materialized_views_enabled": True,
+             "request_timeout": "120s", "write_request_timeout": "120s", "counter_write_request_timeout": "120s"}
 
 
 def tool(name: str) -> str:
@@ -157,7 +158,7 @@ class IlionCluster(Cluster):
 
 @contextlib.contextmanager
 def ilion(nodes: int, passwords: bool, daemon: str) -> Iterator[IlionCluster]:
-    more: dict[str, object] = {key: json.dumps(value) for key, value in settings(passwords).items()}
+    more: dict[str, object] = {key: json.dumps(value) for key, value in (settings(passwords) | ILION).items()}
     more.update(durability.PERIODIC, admin_port=free_port())
     with side.ilion(nodes, more, daemon) as started:
         cluster = IlionCluster(started.nodes, more)

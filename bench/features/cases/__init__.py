@@ -1,4 +1,4 @@
-"""The groups of cases, by area. The docstring of a group's function is its line in --help."""
+"""The groups of cases, by area. The docstring of a group's function is its line in --list."""
 
 from features.cases import (aggregates, collections, conditions, deletions, expressions, indexes, logins, management, partitions,
                             rows, thrift_calls, tools, transports, vectors, words)
