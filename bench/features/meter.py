@@ -18,7 +18,7 @@ from features.clusters import Cluster
 Step = Callable[[int], object]  # does the operations of the step with this number, which never repeats
 CLIENT_FACTOR = 4  # a turn also ends when the client has worked this many times as long as the servers should
 TURN_WALL_S = 10
-LONG_TURN = 10  # a turn that is this many times too long is repeated only while the compilers are busy
+LONG_TURN_S = 5  # a turn with more CPU time is repeated only while the compilers are busy
 IMPROVING, COMPILING = 0.92, 0.15  # of the best turn so far; of a turn's CPU time
 
 
@@ -108,7 +108,7 @@ def measure(cluster: Cluster, case: Case, pace: Pace) -> Figure:
     for turn in itertools.count(1):
         used, operations = run_turn(cluster, case, numbers, pace.turn_s)
         figure, total = figure_of(used, operations), counts(cluster).since(begun)
-        is_flat = case.once or used.cpu_s > LONG_TURN * pace.turn_s or figure.cpu_us > IMPROVING * best.cpu_us
+        is_flat = case.once or used.cpu_s > LONG_TURN_S or figure.cpu_us > IMPROVING * best.cpu_us
         settled = is_flat and used.uncounted_s < COMPILING * used.cpu_s
         best = min(best, figure)
         needs_samples = best.cpu_us > pace.slow_us and total.cpu_s < pace.slow_s

@@ -2,6 +2,8 @@
 
 from typing import NamedTuple
 
+from features.cases.schemas import PLACES
+
 NONE_OF_IT = 2  # the goal where a query should not read what is large in one twin and small in the other
 
 
@@ -26,7 +28,7 @@ TWINS = [
              "newest 10 of 20 partitions", "newest 10 of 20 partitions, with PER PARTITION LIMIT", 20_000),
     *(of_names(f"The first rows behind a range deletion in {place}, over a partition without one", 2,
                f"first 10 rows behind a range deletion in {place}", "first 10 rows without a deletion", 100_000)
-      for place in ("the memtable", "an SSTable")),
+      for place in PLACES),
     *(of_names(f"`SELECT JSON` of {columns} columns, over the plain rows", 4, "SELECT JSON of 100 rows", "SELECT of 100 rows",
                columns) for columns in (10, 200)),
     of_sizes("An aggregate function with a state of 1,000 keys, over 100", 1.5, "aggregate into a map, each row", 1000, 100),
@@ -35,6 +37,8 @@ TWINS = [
     *(of_sizes(f"`{verb}` of 5 MB, for each byte, over 100 KB", 1.3, f"{verb} of a blob", 5_000_000, 100_000)._replace(scale=50)
       for verb in ("SELECT", "INSERT")),
     of_sizes("`writetime` of 5 MB, over 100 bytes", NONE_OF_IT, "writetime of a blob", 5_000_000, 100),
+    *(of_sizes(f"`writetime` of 5 MB that is overwritten in {place}, over 100 bytes", NONE_OF_IT,
+               f"writetime of a blob that is overwritten in {place}", 5_000_000, 100) for place in PLACES),
     of_sizes("`max` of a clustering column of 20,000 rows, over 100", NONE_OF_IT, "max of the clustering column", 20_000, 100),
     of_sizes("A token range that ends before 5 MB, over 100 bytes", NONE_OF_IT, "token range that ends before a blob",
              5_000_000, 100),

@@ -1,6 +1,6 @@
 """Scans of whole tables, aggregates, and user-defined functions."""
 
-from features.cases.schemas import SALES_PARTITION_ROWS, narrow_table, quantity, sales_table
+from features.cases.schemas import PLACES, SALES_PARTITION_ROWS, narrow_table, quantity, sales_table
 from features.client import Failed
 from features.data import bigint, fields, int32, scatter, vocabulary
 from features.meter import Case
@@ -36,7 +36,7 @@ def aggregates(s: Session, n: int) -> None:
 def narrow(s: Session, n: int) -> None:
     """Scans of a table with one row in each partition."""
     t = narrow_table(s, n)
-    for place in "the memtable", "an SSTable":
+    for place in PLACES:
         s.reads(f"10 partitions from a token in {place}", f"SELECT * FROM {t} WHERE token(k) > ? LIMIT 10",
                 lambda i: (bigint(TOKEN_MIN + TOKENS // 100_000 * scatter(i, 99_000)),), rows=10, depth=8)
         s.scans(f"count of small partitions in {place}, each row", f"SELECT count(*) FROM {t}", 1, per=n, first=bigint(n))

@@ -3,13 +3,11 @@
 import random
 import time
 
-from features.cases.schemas import WIDE, narrow_table, wide_table
+from features.cases.schemas import PLACES, WIDE, narrow_table, wide_table
 from features.client import Expected
 from features.data import int32, scatter, text
 from features.meter import Case
 from features.session import Group, Session
-
-PLACES = ("the memtable", "an SSTable")
 
 
 def ranges(s: Session, n: int) -> None:

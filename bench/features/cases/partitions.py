@@ -2,7 +2,7 @@
 
 import time
 
-from features.cases.schemas import WIDE, wide_table
+from features.cases.schemas import PLACES, UNCOMPACTED, WIDE, wide_table
 from features.client import COUNTER, DONE, UNPAGED, Expected
 from features.data import bigint, double, elements, fields, int32, scatter, text
 from features.session import Group, Session
@@ -18,7 +18,7 @@ def wide(s: Session, n: int) -> None:
     def somewhere(i: int) -> tuple[int]:
         return (10 + scatter(i, n - 20),)
 
-    for place in "the memtable", "an SSTable":
+    for place in PLACES:
         s.reads(f"slice of 10 in {place}", f"{select} AND c >= ? LIMIT 10", somewhere, rows=10)
         s.reads(f"reversed slice of 10 in {place}", f"{select} AND c <= ? ORDER BY c DESC LIMIT 10", somewhere, rows=10)
         s.cluster.flush()
@@ -107,7 +107,7 @@ def tuples(s: Session, n: int) -> None:
 
 def scattered(s: Session, n: int) -> None:
     """Partitions whose rows are spread over many SSTables, and overwritten in each."""
-    t = s.table(WIDE, "compaction = {'class': 'SizeTieredCompactionStrategy', 'enabled': false}")
+    t = s.table(WIDE, UNCOMPACTED)
     for file in range(n):
         s.store(f"INSERT INTO {t} (k, c, v) VALUES (?, ?, ?)",
                 ((k, c, text(c + file)) for k in range(20) for c in (-1, *range(file, 49 * n, n))), 50)

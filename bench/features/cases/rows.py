@@ -4,7 +4,7 @@ import json
 import random
 import uuid
 
-from features.cases.schemas import NARROW, WIDE, narrow_table
+from features.cases.schemas import NARROW, PLACES, UNCOMPACTED, WIDE, narrow_table
 from features.client import LOGGED, TRACED, Expected
 from features.data import bigint, double, elements, int32, scatter, text
 from features.session import Group, Session
@@ -71,8 +71,8 @@ def columns(s: Session, n: int) -> None:
     s.writes("UPDATE of one column of an unflushed row", f"UPDATE {t} SET column_5 = 1 WHERE k = ? AND c = ?", key)
 
 
-def blob_table(s: Session, blob: bytes) -> str:
-    t = s.table("k int PRIMARY KEY, v blob")
+def blob_table(s: Session, blob: bytes, options: str = "") -> str:
+    t = s.table("k int PRIMARY KEY, v blob", options)
     s.store(f"INSERT INTO {t} (k, v) VALUES (?, ?)", ((k, blob) for k in range(2)))
     return t
 
@@ -87,11 +87,17 @@ def blobs(s: Session, n: int) -> None:
 
 def unread_blobs(s: Session, n: int) -> None:
     """Queries that do not need the large value next to their answer."""
-    t = blob_table(s, random.Random(1).randbytes(n))
-    s.reads("writetime of a blob", f"SELECT writetime(v) FROM {t} WHERE k = ?", lambda i: (i % 2,), depth=4)
+    blob = random.Random(1).randbytes(n)
+    t = blob_table(s, blob, UNCOMPACTED)
+    writetime = f"SELECT writetime(v) FROM {t} WHERE k = ?"
+    s.reads("writetime of a blob", writetime, lambda i: (i % 2,), depth=4)
     low, _ = s.client.ask(s.client.literal(f"SELECT token(k) FROM {t}", Expected(2))).cells()
     s.reads("token range that ends before a blob", f"SELECT * FROM {t} WHERE token(k) > ? AND token(k) < ?",
             lambda i: (low, bigint(int.from_bytes(low, "big", signed=True) + 1000)), rows=0, depth=4)
+    s.fill(f"INSERT INTO {t} (k, v) VALUES (?, ?)", ((k, blob) for k in range(2)))
+    for place in PLACES:
+        s.reads(f"writetime of a blob that is overwritten in {place}", writetime, lambda i: (i % 2,), depth=4)
+        s.cluster.flush()
 
 
 def batches(s: Session, n: int) -> None:

@@ -3,8 +3,10 @@
 from features.data import double, scatter, text, vocabulary
 from features.session import Session
 
+PLACES = ("the memtable", "an SSTable")  # of rows, before and after a flush
 NARROW = "k int PRIMARY KEY, v text"
 WIDE = "k int, c int, v text, PRIMARY KEY (k, c)"
+UNCOMPACTED = "compaction = {'class': 'SizeTieredCompactionStrategy', 'enabled': false}"
 SALES = "k int, c int, amount double, quantity int, city text, note text, PRIMARY KEY (k, c)"
 SALES_PARTITION_ROWS = 100
 
