@@ -21,7 +21,7 @@ from make_cassandra_sstables import storage_service
 from servers import BUILD, Ilion, Process, cpu_s, free_port
 
 KEYSPACE = "b"
-UNCOUNTED = f"{cassandra5.COMPILERS}|ScheduledFast"  # the threads of the JVM's compilers, and of Cassandra's clock
+CLOCK = "ScheduledFast"  # the thread that advances Cassandra's clock
 POLL_S, QUIET_POLLS, SETTLE_S = 0.01, 4, 600
 PASSWORDS = {"authenticator": "PasswordAuthenticator", "authorizer": "CassandraAuthorizer"}
 BOTH = {"auto_snapshot": False, "dynamic_data_masking_enabled": True, "batch_size_warn_threshold": "5000KiB",
@@ -77,11 +77,12 @@ class Cluster(abc.ABC):
     @abc.abstractmethod
     def snapshot(self, tag: str) -> None: ...
 
-    def uncounted_s(self) -> float:
-        return 0
-
     def cpu_s(self) -> float:
-        return sum(map(cpu_s, self.processes())) - self.uncounted_s()
+        return sum(map(cpu_s, self.processes()))
+
+    def compiling_s(self) -> float:
+        """For how long a JVM's compilers have run or waited for a core."""
+        return 0
 
     def is_busy(self) -> bool:
         """Whether a thread that counts is ready to run, or waits for the disk."""
@@ -170,6 +171,10 @@ def ilion(nodes: int, passwords: bool, daemon: str) -> Iterator[IlionCluster]:
                 added.close()
 
 
+def running_and_waiting_s(schedstat: pathlib.Path) -> list[float]:
+    return [int(nanoseconds) / 1e9 for nanoseconds in schedstat.read_text().split()[:2]]
+
+
 class CassandraCluster(Cluster):
     name, port = "Cassandra", cassandra5.PORT
 
@@ -177,8 +182,9 @@ class CassandraCluster(Cluster):
         self.nodes = nodes
         # Each start of its nodetool would take seconds.
         self.calls = [ends.enter_context(storage_service("127.0.0.1", node.jmx_port)) for node in nodes]
-        self.uncounted = [pathlib.Path(f"/proc/{p.pid}/task/{thread}/schedstat")
-                          for p in self.processes() for thread, _ in cassandra5.threads(p, UNCOUNTED)]
+        self.compilers, self.clocks = ([pathlib.Path(f"/proc/{p.pid}/task/{thread}/schedstat")
+                                        for p in self.processes() for thread, _ in cassandra5.threads(p, name)]
+                                       for name in (cassandra5.COMPILERS, CLOCK))
 
     def addresses(self) -> list[str]:
         return [node.address for node in self.nodes]
@@ -197,8 +203,11 @@ class CassandraCluster(Cluster):
     def snapshot(self, tag: str) -> None:
         self.calls[0]("takeSnapshot", tag, KEYSPACE)
 
-    def uncounted_s(self) -> float:
-        return sum(int(path.read_text().split()[0]) for path in self.uncounted) / 1e9
+    def cpu_s(self) -> float:
+        return super().cpu_s() - sum(running_and_waiting_s(path)[0] for path in self.compilers + self.clocks)
+
+    def compiling_s(self) -> float:
+        return sum(sum(running_and_waiting_s(path)) for path in self.compilers) / len(self.nodes)
 
 
 @contextlib.contextmanager

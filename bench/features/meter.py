@@ -19,7 +19,7 @@ Step = Callable[[int], object]  # does the operations of the step with this numb
 CLIENT_FACTOR = 4  # a turn also ends when the client has worked this many times as long as the servers should
 TURN_WALL_S = 10
 LONG_TURN_S = 5  # a turn with more CPU time is repeated only while the compilers are busy
-IMPROVING, COMPILING = 0.92, 0.15  # of the best turn so far; of a turn's CPU time
+IMPROVING, COMPILING = 0.92, 0.15  # of the best turn so far; of a turn's duration
 
 
 class Case(NamedTuple):
@@ -52,7 +52,8 @@ class Figure(NamedTuple):
 
 class Counts(NamedTuple):
     cpu_s: float
-    uncounted_s: float
+    wall_s: float
+    compiling_s: float
     user_ticks: float
     kernel_ticks: float
     read_bytes: float
@@ -73,7 +74,7 @@ def proc_sum(cluster: Cluster, file: str, field: str) -> int:
 def counts(cluster: Cluster) -> Counts:
     stats = [path.read_text().rpartition(")")[2].split() for path in proc_files(cluster, "stat")]
     user, kernel = (sum(int(stat[field]) for stat in stats) for field in (11, 12))
-    return Counts(cluster.cpu_s(), cluster.uncounted_s(), user, kernel,
+    return Counts(cluster.cpu_s(), time.monotonic(), cluster.compiling_s(), user, kernel,
                   proc_sum(cluster, "io", "rchar"), proc_sum(cluster, "io", "wchar"))
 
 
@@ -109,7 +110,7 @@ def measure(cluster: Cluster, case: Case, pace: Pace) -> Figure:
         used, operations = run_turn(cluster, case, numbers, pace.turn_s)
         figure, total = figure_of(used, operations), counts(cluster).since(begun)
         is_flat = case.once or used.cpu_s > LONG_TURN_S or figure.cpu_us > IMPROVING * best.cpu_us
-        settled = is_flat and used.uncounted_s < COMPILING * used.cpu_s
+        settled = is_flat and used.compiling_s < COMPILING * used.wall_s
         best = min(best, figure)
         needs_samples = best.cpu_us > pace.slow_us and total.cpu_s < pace.slow_s
         if case.once or (settled or turn >= pace.most_turns) and not needs_samples:
@@ -136,5 +137,6 @@ def profiled(cluster: Cluster, output: pathlib.Path) -> Iterator[None]:
             yield
         finally:
             perf.send_signal(signal.SIGINT)
+            perf.wait()  # it leaves its file unfinished if the pipes close first
             os.close(to_perf)
             os.close(from_perf)
