@@ -442,9 +442,10 @@ static uint64_t examined_for_two(world *w, bytes key, bool reversed, unsigned fi
     return after.entries_examined - before.entries_examined;
 }
 
-/* The rows and their deletions are in a memtable or in a file, in all four ways. */
+/* The rows and their deletion, of ranges or of the partition, are in a memtable or in a file. */
 static void deleted_runs_are_not_walked_main(void *arg)
 {
+    err_info e = {0};
     for (unsigned flushes = 0; flushes < 8; flushes++) {
         world w;
         open_world(&w, arg);
@@ -465,7 +466,7 @@ static void deleted_runs_are_not_walked_main(void *arg)
         assert_in_range(examined_for_two(&w, bytes_str("k"), false, 120), 2, 12);
         assert_in_range(examined_for_two(&w, bytes_str("k"), true, 129), 2, 12);
         assert_in_range(examined_for_two(&w, BYTES_NULL, false, 120), 2, 12);
-        ok(storage_truncate(w.s, &TABLE, &(err_info){0}));
+        ok(storage_truncate(w.s, &TABLE, &e));
         close_world(&w);
     }
 }
