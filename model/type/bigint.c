@@ -60,21 +60,49 @@ static bool is_negative(bytes b)
     return b.n && b.p[0] >= 0x80;
 }
 
-static void load(mpz_t z, bytes b)
+/* Two's complement in n limbs, least first. They must be enough. */
+static mp_limb_t *fill_limbs(mp_limb_t *limbs, size_t n, bytes b)
 {
-    mpz_import(z, b.n, 1, 1, 0, 0, b.p);
-    if (is_negative(b))
-        mpz_cdiv_r_2exp(z, z, 8 * b.n);
+    const mp_limb_t sign = is_negative(b) ? GMP_NUMB_MAX : 0;
+    size_t i = 0;
+    for (; b.n >= 8; b.n -= 8)
+        limbs[i++] = get_be64(b.p + b.n - 8);
+    for (size_t k = i; k < n; k++)
+        limbs[k] = sign;
+    for (size_t k = 0; k < b.n; k++)
+        limbs[i] = limbs[i] << 8 | b.p[k];
+    return limbs;
 }
 
-/* Changes z. */
-static bytes store(arena *a, mpz_t z)
+static bytes store_signed(arena *a, const mp_limb_t *limbs, size_t n)
 {
-    size_t n = mpz_sizeinbase(z, 2) / 8 + 1;
-    uint8_t *out = arena_zalloc(a, n);
-    mpz_fdiv_r_2exp(z, z, 8 * n);
-    mpz_export(out + n - (mpz_sizeinbase(z, 2) + 7) / 8, NULL, 1, 1, 0, 0, z);
-    return bigint_trim(bytes_of(out, n));
+    uint8_t *out = arena_alloc(a, n * 8);
+    for (size_t i = 0; i < n; i++)
+        put_be64(out + 8 * i, limbs[n - 1 - i]);
+    return bigint_trim(bytes_of(out, n * 8));
+}
+
+/* mpz_import and mpz_export move single bytes, which takes longer than most operations. */
+static void load(mpz_t z, bytes b)
+{
+    const mp_size_t n = (mp_size_t)(b.n + 7) / 8;
+    if (n == 0)
+        return;
+    mp_limb_t *limbs = fill_limbs(mpz_limbs_write(z, n), (size_t)n, b);
+    if (is_negative(b))
+        mpn_neg(limbs, limbs, n);
+    mpz_limbs_finish(z, is_negative(b) ? -n : n);
+}
+
+static bytes store(arena *a, const mpz_t z)
+{
+    const size_t n = mpz_size(z) + 1;
+    mp_limb_t *limbs = arena_alloc(a, n * sizeof *limbs);
+    memcpy(limbs, mpz_limbs_read(z), (n - 1) * sizeof *limbs);
+    limbs[n - 1] = 0;
+    if (mpz_sgn(z) < 0)
+        mpn_neg(limbs, limbs, (mp_size_t)n);
+    return store_signed(a, limbs, n);
 }
 
 static void job_init(job *j, bytes x, bytes y)
@@ -190,26 +218,9 @@ int bigint_compare(bytes a, bytes b)
 
 /* ---- arithmetic ---- */
 
-/* Two's complement in n limbs, least first. */
 static mp_limb_t *load_signed(arena *a, bytes b, size_t n)
 {
-    mp_limb_t *limbs = arena_alloc(a, (n + 1) * sizeof *limbs);
-    bool negative = b.n && b.p[0] >= 0x80;
-    memset(limbs, negative ? 0xff : 0, n * sizeof *limbs);
-    for (size_t i = 0; i < b.n; i++) {
-        size_t place = b.n - 1 - i;
-        limbs[place / 8] &= ~((mp_limb_t)0xff << place % 8 * 8);
-        limbs[place / 8] |= (mp_limb_t)b.p[i] << place % 8 * 8;
-    }
-    return limbs;
-}
-
-static bytes store_signed(arena *a, const mp_limb_t *limbs, size_t n)
-{
-    uint8_t *out = arena_alloc(a, n * 8);
-    for (size_t i = 0; i < n; i++)
-        put_be64(out + 8 * i, limbs[n - 1 - i]);
-    return bigint_trim(bytes_of(out, n * 8));
+    return fill_limbs(arena_alloc(a, n * sizeof(mp_limb_t)), n, b);
 }
 
 bytes bigint_add(arena *a, bytes x, bytes y)
@@ -236,6 +247,8 @@ static void run_shift10(job *j)
 
 bytes bigint_shift10(arena *a, bytes x, uint32_t n)
 {
+    if (n == 0)
+        return bigint_trim(x);
     job j = {.exponent = n};
     job_init(&j, x, BYTES_EMPTY);
     job_run(&j, run_shift10, x.n + n / 2);

@@ -78,7 +78,7 @@ static void add_sample(sampling *x, rewrite_sample one)
  * fall into one large row, which the rewrite can read only once. */
 static int co_fn sample_places(sampling *x, sstable *file, err_info *err)
 {
-    sstable_iter *it = sstable_iter_new(file);
+    sstable_iter *it = sstable_iter_new_keys(file);
     rewrite_sample one = {0};
     buf last = {0};
     unsigned n = 0;

@@ -17,6 +17,7 @@
 enum {
     LEAST_TABLE_BYTES = 8 << 20, /* a smaller table has too little to free */
     PARTITIONS_PER_TOMBSTONE = 8,
+    LEAST_PLACES = 4,
     FIRST_PLACES = 32,
     PLACES = 256, /* for a standard error of about 3 % */
 };
@@ -105,7 +106,7 @@ static int co_fn find_key(const sstable_list *files, double share, buf *key, err
     size_t i = 0;
     for (; i + 1 < files->n && offset >= (double)sstable_size(files->p[i]); i++)
         offset -= (double)sstable_size(files->p[i]);
-    sstable_iter *it = sstable_iter_new(files->p[i]);
+    sstable_iter *it = sstable_iter_new_keys(files->p[i]);
     sstable_iter_mark_scan(it, SSTABLE_READ_AHEAD);
     int r = sstable_iter_seek_share(it, offset / (double)sstable_size(files->p[i]), err);
     if (r == 0)
@@ -123,8 +124,10 @@ static int co_fn try_place(void *arg, err_info *err)
     return r;
 }
 
-/* Returns the share of the key's row that a merge of the files would keep; 1 after an error. */
-static double co_fn measure_key(storage *s, storage_table *t, const sstable_list *files, bytes key)
+/* Returns the share of the key's row that a merge of the files would keep; 1 after an error. Adds
+ * the size of its versions to *read_bytes. */
+static double co_fn measure_key(storage *s, storage_table *t, const sstable_list *files, bytes key,
+                                uint64_t *read_bytes)
 {
     const bytes prefix = bytes_of(key.p, key_partition_length(s->o.partitioner, key));
     sstable_list inputs = {0};
@@ -142,13 +145,15 @@ static double co_fn measure_key(storage *s, storage_table *t, const sstable_list
         r = env_offload_job(s->env, POOL_LONG, try_place, &x, &(err_info){0});
     }
     vec_done(&inputs);
+    *read_bytes += x.sample.read_bytes;
     return r < 0 || x.sample.kept_bytes >= x.sample.read_bytes
                ? 1
                : (double)x.sample.kept_bytes / (double)x.sample.read_bytes;
 }
 
 /* Estimates the share of the files that their merge would keep. Each byte of the files is equally
- * likely to be chosen, so the samples have equal weights. */
+ * likely to be chosen, so the samples have equal weights. With large rows, it ends once it has read
+ * as much as the merge would. */
 static double co_fn estimate_kept_share(const file_work *w, const sstable_list *files)
 {
     storage *s = w->storage;
@@ -156,11 +161,16 @@ static double co_fn estimate_kept_share(const file_work *w, const sstable_list *
     double sum = 0;
     unsigned n = 0;
     buf key = {0};
-    for (; n < PLACES && (n != FIRST_PLACES || sum <= CLEAN_SHARE * n); n++) {
+    uint64_t read_bytes = 0, all_bytes = 0;
+    for (size_t i = 0; i < files->n; i++)
+        all_bytes += sstable_get_stats(files->p[i])->data_bytes;
+    for (; n < PLACES && (n != FIRST_PLACES || sum <= CLEAN_SHARE * n) &&
+           (n < LEAST_PLACES || read_bytes < all_bytes);
+         n++) {
         key.n = 0;
         const int r = w->stop ? ERR_CANCELLED
                               : find_key(files, fmod(offset + n * STRIDE, 1), &key, &(err_info){0});
-        sum += r < 0 || w->stop ? 1 : measure_key(s, w->table, files, buf_view(&key));
+        sum += r < 0 || w->stop ? 1 : measure_key(s, w->table, files, buf_view(&key), &read_bytes);
     }
     buf_done(&key);
     return sum / n;

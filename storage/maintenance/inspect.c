@@ -58,7 +58,7 @@ static int reopen_file(void *arg, err_info *err)
 
 static int co_fn check_ownership(sstable *x, const verify_options *o, err_info *err)
 {
-    sstable_iter *it = sstable_iter_new(x);
+    sstable_iter *it = sstable_iter_new_keys(x);
     int r = 0;
     for (const key_range *k = o->foreign; k < o->foreign + o->n_foreign && r == 0; k++) {
         r = sstable_iter_seek(it, k->from, false, err);
@@ -145,7 +145,7 @@ static int has_partition(sstable *x, bytes prefix, bool *ret, err_info *err)
     *ret = false;
     if (!read_may_contain(x, prefix))
         return 0;
-    sstable_iter *it = sstable_iter_new(x);
+    sstable_iter *it = sstable_iter_new_keys(x);
     int r = sstable_iter_seek(it, prefix, false, err);
     if (r == 0 && sstable_iter_valid(it)) {
         bytes key = sstable_iter_key(it);
@@ -206,7 +206,7 @@ static int co_fn sample_file(const storage *s, request *rq, sstable *x, unsigned
 {
     const sstable_stats *st = sstable_get_stats(x);
     uint64_t from = key_head(st->min_key, 0), to = key_head(st->max_key, 0xff);
-    sstable_iter *it = sstable_iter_new(x);
+    sstable_iter *it = sstable_iter_new_keys(x);
     uint8_t place[8];
     bytes last = BYTES_NULL;
     int r = 0;
@@ -267,7 +267,7 @@ int co_fn probe_file(const storage *s, request *rq, sstable *x, large_partitions
     step = step > st->data_bytes / PROBES_MAX ? step : st->data_bytes / PROBES_MAX;
     if (st->max_partition_bytes < 2 * step)
         return 0;
-    sstable_iter *it = sstable_iter_new(x);
+    sstable_iter *it = sstable_iter_new_keys(x);
     buf last = {0};
     int r = 0;
     for (uint64_t at = step / 2, hits = 0; at < st->data_bytes; at += step) {

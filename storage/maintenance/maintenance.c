@@ -175,7 +175,7 @@ int storage_cleanup(storage *s, const uuid *table, const key_range *keep, unsign
  */
 static int co_fn has_keys_outside(sstable *x, const cleanup_cursor *c, err_info *err)
 {
-    sstable_iter *it = sstable_iter_new(x);
+    sstable_iter *it = sstable_iter_new_keys(x);
     bytes from = BYTES_EMPTY;
     int r = 0;
     for (unsigned i = 0;

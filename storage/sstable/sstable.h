@@ -247,6 +247,7 @@ void co_fn sstable_start_blocks(sstable *t, bytes key, bool backward, const ssta
  * An iterator reads ahead by itself while its blocks follow each other (read_ahead.h). */
 typedef struct sstable_iter sstable_iter;
 sstable_iter *sstable_iter_new(sstable *t);
+sstable_iter *sstable_iter_new_keys(sstable *t); /* for a caller that looks only at keys */
 /* Creates an iterator that charges large blocks to the arena's memory account. A move returns
  * ERR_NEEDS_MEMORY if the account refuses a block. */
 sstable_iter *sstable_iter_new_for(sstable *t, const arena *a);

@@ -36,6 +36,13 @@ sstable_iter *sstable_iter_new(sstable *t)
     return it;
 }
 
+sstable_iter *sstable_iter_new_keys(sstable *t)
+{
+    sstable_iter *it = sstable_iter_new(t);
+    it->defers_values = true;
+    return it;
+}
+
 sstable_iter *sstable_iter_new_for(sstable *t, const arena *a)
 {
     sstable_iter *it = sstable_iter_new(t);

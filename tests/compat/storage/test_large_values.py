@@ -13,6 +13,7 @@ from nodetool_runs import ok
 from read_cost import bytes_read
 from rings import SOON_SURE, a_ring
 from table_files import directory, formats, tool
+from waiting import eventually
 
 MIB = 1 << 20
 UNCACHED = 'file_cache_size: 0MiB\nhinted_handoff_enabled: false\n'
@@ -102,6 +103,21 @@ def test_a_scan_reads_no_value_behind_its_end(make_node):
         for rest in 'LIMIT 1', 'AND id < 1':
             found, read = measure([node], lambda: rows(session, f'SELECT body FROM ks.files WHERE folder = 0 {rest}'))
             assert found == [(body(0, MIB),)] and read < 1.1 * MIB
+
+
+def test_finding_overwritten_values_reads_them_a_few_times(make_node):
+    node = make_node(config=UNCACHED)
+    with driver.connected(node) as session:
+        create(session)
+        for _ in range(3):
+            fill(session, range(2), 2 * MIB)
+            ok(node, 'flush')
+
+        def merge():
+            session.execute("ALTER TABLE ks.files WITH compaction = {'class': 'SizeTieredCompactionStrategy'}")
+            eventually(lambda: len(list(directory(node, 'ks', 'files').glob('*-Data.ldb'))) == 1)
+
+        assert measure([node], merge)[1] < 10 * 12 * MIB
 
 
 def test_what_needs_the_values_gets_them(make_node):
