@@ -4,7 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "base/charconv.h"
+#include "base/formats/charconv.h"
 
 /* Rounds to the least precision, from the given one up, that reads back as d. */
 static char *round_exactly(char *out, double d, bool single, int precision, charconv_style style)

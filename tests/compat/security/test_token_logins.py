@@ -159,9 +159,9 @@ def test_large_tokens(node, make_node, tmp_path):
 def typed_at_the_prompt(command, keys):
     """Returns the program's exit status and what it has shown."""
     terminal, tty = pty.openpty()
+    mode = termios.tcgetattr(tty)
     with open(terminal, 'r+b', 0) as screen, open(tty, 'rb') as device, \
             subprocess.Popen(command, stdin=tty, stdout=tty, stderr=tty, start_new_session=True) as tool:
-        mode = termios.tcgetattr(device)
         shown = b''
         while b'Password: ' not in shown:
             shown += screen.read(1000)

@@ -1,4 +1,4 @@
-#include "base/charconv.h"
+#include "base/formats/charconv.h"
 
 #include <charconv>
 
