@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -19,6 +20,10 @@ import storage
 import vectors
 from connection import Connection, Recording, bind
 from durability import PERIODIC
+from features import clusters
+from features.cases import GROUPS
+from features.meter import Pace
+from features.session import Choice, Session
 from parts import tell
 from servers import BUILD, DAEMON, ROOT, Ilion, free_port, new_ring, settle
 
@@ -168,6 +173,14 @@ def copied_tables() -> None:
     node.close()
 
 
+def every_feature() -> None:
+    """Code that no part runs is optimized for size."""
+    briefly = Choice(re.compile(""), lambda key: Pace(turn_s=SECONDS / 40, most_turns=1))
+    for group in GROUPS:
+        with clusters.ilion(1, group.passwords, DAEMON) as cluster:
+            Session(cluster, group, group.sizes[0], briefly).run()
+
+
 def rare_statements() -> None:
     """So that nothing counts as never used."""
     subprocess.run([sys.executable, os.path.join(ROOT, "tests/compat/cql/test_random_statements.py"), "1", "20000"], check=True,
@@ -176,7 +189,8 @@ def rare_statements() -> None:
 
 def main() -> None:
     for part in (usual_requests, workloads, one_busy_connection, vector_search, many_rows, small_rows, indexed_rows, ring,
-                 transactions, captured_changes, equal_replicas, new_node, storage_alone, copied_tables, rare_statements):
+                 transactions, captured_changes, equal_replicas, new_node, storage_alone, copied_tables, every_feature,
+                 rare_statements):
         tell(part.__name__.replace("_", " "))
         part()
 

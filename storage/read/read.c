@@ -76,6 +76,24 @@ static int count_row(reading *r, const row *x, bytes value)
     return read_met_tombstones(r, tombstones_of_row(&r->command->counting, x, r->command->now_s));
 }
 
+static uint8_t *move_bytes(bytes *b, uint8_t *to)
+{
+    const bytes from = *b;
+    b->p = from.p ? to : NULL;
+    return put_bytes(to, from);
+}
+
+/* Copies the paths and values of a row into one piece of the arena. */
+static void copy_cells(row *x, arena *a)
+{
+    size_t n = 0;
+    for (const cell *c = x->cells; c < x->cells + x->n_cells; c++)
+        n += c->path.n + c->value.n;
+    uint8_t *to = arena_alloc(a, n);
+    for (cell *c = x->cells; c < x->cells + x->n_cells; c++)
+        to = move_bytes(&c->value, move_bytes(&c->path, to));
+}
+
 /* Decodes a copy of the row, with only `columns` unless that is NULL. It omits the large values
  * that a file of format 4 would omit, and subtracts them from *size. So a page ends at the same row
  * on each replica, whether its rows are in memtables or in files. */
@@ -92,10 +110,7 @@ static inline int copy_row(reading *r, bytes value, const column_filter *columns
         return result;
     if (may_omit)
         *size -= row_omit_values(ret, &r->values);
-    for (uint32_t i = 0; i < ret->n_cells; i++) {
-        ret->cells[i].path = arena_copy(r->arena, ret->cells[i].path);
-        ret->cells[i].value = arena_copy(r->arena, ret->cells[i].value);
-    }
+    copy_cells(ret, r->arena);
     return 0;
 }
 
