@@ -54,8 +54,9 @@ seed_provider:
 NODES_ON_MACHINE = max(1, os.sysconf('SC_PHYS_PAGES') * os.sysconf('SC_PAGE_SIZE') >> 30)
 
 LONGEST = ['test_dashboard.py', 'test_repair.py', 'test_ring.py', 'test_joins.py', 'test_cgroup_limits.py',
-           'test_interrupted_transfers.py', 'test_hints.py']
-SLOW = {line for line in (ROOT / 'tests/slow-clients.txt').read_text().splitlines() if not line.startswith('#')}
+           'test_interrupted_transfers.py', 'test_hints.py', 'test_full_node.py']
+SLOW, COSTLY = ({line for line in (ROOT / 'tests' / name).read_text().splitlines() if not line.startswith('#')}
+                for name in ('slow-clients.txt', 'costly-clients.txt'))
 SANITIZED = set((ROOT / 'tests/sanitized-clients.txt').read_text().splitlines())
 
 
@@ -68,10 +69,11 @@ def is_sanitized(item):
 
 @pytest.hookimpl(tryfirst=True)  # before -m selects
 def pytest_collection_modifyitems(items):
-    """Marks the slow and the sanitized tests. The longest files come first: one that starts late keeps only one runner busy."""
+    """Marks the listed tests. The longest files come first: one that starts late keeps only one runner busy."""
     for item in items:
-        if item.nodeid.partition('[')[0] in SLOW:
-            item.add_marker('slow')
+        for mark, names in ('slow', SLOW), ('costly', COSTLY):
+            if item.nodeid.partition('[')[0] in names:
+                item.add_marker(mark)
         if is_sanitized(item):
             item.add_marker('sanitized')
     items.sort(key=lambda item: LONGEST.index(item.path.name) if item.path.name in LONGEST else len(LONGEST))

@@ -2,7 +2,7 @@
 import collections
 import re
 
-from conftest import HERE, ROOT, SLOW
+from conftest import COSTLY, HERE, ROOT, SLOW
 
 SOURCES = 'base bench config coordinator cql gossip model proto runtime scripts server storage tests tools web'
 
@@ -14,7 +14,7 @@ def test_no_file_imports_a_test_file():
 
 
 def test_the_slow_tests_exist():
-    names = [name.split('::') for name in SLOW]
+    names = [name.split('::') for name in SLOW | COSTLY]
     assert names and [name for name in names if f'def {name[-1]}(' not in (HERE / name[0]).read_text()] == []
 
 
