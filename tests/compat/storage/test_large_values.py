@@ -98,7 +98,8 @@ def test_a_scan_reads_no_value_behind_its_end(make_node):
         ok(node, 'flush')
         bounds = [-2**63 + i * 2**64 // ranges for i in range(ranges)] + [2**63 - 1]
         export = session.prepare('SELECT body FROM ks.files WHERE token(folder) > ? AND token(folder) <= ?')
-        found, read = measure([node], lambda: [row.body for ends in zip(bounds, bounds[1:]) for row in session.execute(export, ends)])
+        pairs = list(zip(bounds, bounds[1:]))
+        found, read = measure([node], lambda: [row.body for pair in pairs for row in session.execute(export, pair)])
         assert sorted(found) == sorted(body(i, MIB) for i in range(n)) and read < 1.1 * n * MIB
         for rest in 'LIMIT 1', 'AND id < 1':
             found, read = measure([node], lambda: rows(session, f'SELECT body FROM ks.files WHERE folder = 0 {rest}'))

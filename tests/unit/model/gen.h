@@ -15,5 +15,5 @@ void gen_init(gen *g, uint64_t seed);
 void gen_done(gen *g);
 unsigned gen_below(gen *g, unsigned n); /* 0..n-1 */
 cell gen_cell(gen *g);
-row *gen_row(gen *g);                   /* sorted, not normalized */
+row *gen_row(gen *g); /* sorted, not normalized */
 bool row_same(const row *a, const row *b);

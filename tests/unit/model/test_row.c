@@ -288,11 +288,11 @@ static row *gen_collection(gen *g)
     cell *cells = arena_array(&g->arena, cell, r->n_cells + 40);
     memcpy(cells, r->cells, r->n_cells * sizeof *cells);
     r->cells = cells;
-    for (uint8_t key = 'a'; key < 'a' + 40; key++) {
+    for (int i = 0; i < 40; i++) {
         cell c = {.column = 2, .timestamp = 1, .local_s = NO_DELETION_TIME};
         if (gen_below(g, 4) == 0)
             c = gen_cell(g);
-        c.path = arena_copy(&g->arena, bytes_of(&key, 1));
+        c.path = arena_copy(&g->arena, bytes_of(&(uint8_t){'a' + i}, 1));
         cells[r->n_cells] = c;
         r->n_cells += c.column == 2;
     }
