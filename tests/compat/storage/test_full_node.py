@@ -413,12 +413,15 @@ def test_pinned_files_are_not_copied_until_the_disk_is_full():
 
 
 def test_paxos_leaves_the_room_for_a_large_sstable():
+    """The plain writes may have gone into the reserve already. It has 1 MiB for the commit log and the manifest."""
     with ring_with_a_full_replica(partition_rows=1000) as (load, _, full):
+        before = entry(full, full)['report']['disk_space']['free_bytes']
         insert = load.prepared('INSERT INTO a (k, c, v) VALUES (?, 0, ?) IF NOT EXISTS')
         for k in range(1, 200):
             load.run([(insert, (-k, load.random.randbytes(24000)))])
         space = entry(full, full)['report']['disk_space']
-        assert space['reserve_bytes'] > 4 << 20 and space['free_bytes'] > 0.75 * space['reserve_bytes']
+        assert space['reserve_bytes'] > 4 << 20
+        assert space['free_bytes'] + (1 << 20) > min(before, 0.85 * space['reserve_bytes'])
 
 
 def test_what_a_full_replica_is_owed_revives_no_row():
