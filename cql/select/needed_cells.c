@@ -31,7 +31,8 @@ static bool is_given_element(const term *t)
 
 static void note_term(column_uses *u, const term *t)
 {
-    const bool is_time = t->kind == TERM_WRITETIME || t->kind == TERM_MAXWRITETIME;
+    const bool is_time =
+        t->kind == TERM_WRITETIME || t->kind == TERM_MAXWRITETIME || t->kind == TERM_TTL;
     u->has_whole_row |= t->kind == TERM_ROW_WRITETIME || t->kind == TERM_ROW_TTL;
     if (is_given_element(t)) {
         u->of[t->items[0]->column->ordinal] |= USES_ELEMENTS | USES_VALUES;
@@ -53,8 +54,11 @@ static column_uses find_uses(const select_plan *p, arena *a)
     column_uses u = {a, arena_array(a, uint8_t, p->table->n_columns)};
     for (unsigned i = 0; i < p->n_columns; i++)
         note_term(&u, p->columns[i]);
-    for (unsigned i = 0; i < p->where.n_compared; i++)
-        u.of[p->where.compared[i]->columns[0]->ordinal] |= USES_ALL_CELLS | USES_VALUES;
+    for (unsigned i = 0; i < p->where.n_compared; i++) {
+        const restriction *r = p->where.compared[i];
+        u.of[r->columns[0]->ordinal] |=
+            USES_ALL_CELLS | (operator_tests_null(r->op) ? 0 : USES_VALUES);
+    }
     if (p->where.indexed)
         u.of[p->where.indexed->columns[0]->ordinal] |= USES_ALL_CELLS | USES_VALUES;
     return u;

@@ -247,11 +247,21 @@ static bool orders_rows(const restrictions *w, const column *col)
     return orders;
 }
 
+/* The last selector, unless an earlier one is other than a column of the only partition's key. */
+static const term *only_selector_of_rows(const select_plan *p)
+{
+    for (unsigned i = 0; i + 1 < p->n_columns; i++)
+        if (!p->where.key_single || p->columns[i]->kind != TERM_COLUMN ||
+            p->columns[i]->column->kind != COLUMN_PARTITION)
+            return NULL;
+    return p->columns[p->n_columns - 1];
+}
+
 /* The min or the max of such a column is in the first row of a read from the right end. */
 static void plan_extreme(select_plan *p)
 {
     const restrictions *w = &p->where;
-    const term *t = p->n_columns == 1 && p->aggregate ? p->columns[0] : NULL;
+    const term *t = p->aggregate ? only_selector_of_rows(p) : NULL;
     if (!t || t->kind != TERM_AGGREGATE || (t->aggregate != AGG_MIN && t->aggregate != AGG_MAX))
         return;
     const column *col = t->items[0]->kind == TERM_COLUMN ? t->items[0]->column : NULL;

@@ -157,6 +157,33 @@ static int co_fn bind_lookups(const binding *b, const index_union *u, lookups *r
 
 /* ---- the clauses of a read ---- */
 
+static bool is_search_for_words(const index_clause *q, const index_def *ix)
+{
+    return q->match == INDEX_EQUAL && !q->other && uuid_eq(q->id, ix->shared_id) &&
+           index_tokenizes(ix) && ix->analyzer->tokenizer != TOKENIZE_DELIMITER;
+}
+
+static bytes text_of_clause(const index_clause *q, const index_def *ix, arena *a)
+{
+    reader r = reader_of(q->value);
+    return type_key_decode(index_term_type(ix), &r, false, a);
+}
+
+/* Makes one search of two for words in the same column, if it can. Several replicas read only one
+ * clause, but intersect all of its words. */
+static bool join_searches(index_clause *to, const index_clause *q, const index_def *ix, arena *a)
+{
+    if (!is_search_for_words(to, ix) || !is_search_for_words(q, ix))
+        return false;
+    const bytes first = arena_join(a, text_of_clause(to, ix, a), BYTES_LIT("\n"));
+    const index_clause both =
+        index_clause_equal(ix, BYTES_NULL, arena_join(a, first, text_of_clause(q, ix, a)), a);
+    if (index_search_of(ix, &both, a).cut)
+        return false;
+    to->value = both.value;
+    return true;
+}
+
 /* Adds a union of index lookups to the read command as a further index clause, unless it has too
  * many lookups. A replica cannot read rows and whole partitions together in descending order. */
 static int co_fn bind_union(binding *b, const index_union *u)
@@ -170,7 +197,8 @@ static int co_fn bind_union(binding *b, const index_union *u)
     if (r < 0 || all.n == TOO_MANY || (b->cmd->reversed && all.names_rows && all.names_partitions))
         return r;
     b->finds_nothing |= !all.first;
-    if (!all.first)
+    if (!all.first || (b->n && !u->n_branches &&
+                       join_searches(&b->cmd->index, all.first, u->by.index, b->x->rq.arena)))
         return 0;
     if (b->last)
         b->last->next = all.first;

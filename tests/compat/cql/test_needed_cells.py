@@ -96,6 +96,9 @@ def test_an_extreme_of_a_clustering_column_reads_one_row(pair, order):
         before = rows_scanned(pair, table)
         assert read(pair.session, 'SELECT ' + query.format(table)) == [(expected,)], query
         assert rows_scanned(pair, table) - before <= 2 * most, query
+    before = rows_scanned(pair, table)
+    assert read(pair.session, f'SELECT k, max(a) FROM {table} WHERE k = 2') == [(2, 'q')]
+    assert rows_scanned(pair, table) - before <= 2
 
 
 def test_the_newest_rows_of_several_partitions_read_their_limit_of_each(pair):

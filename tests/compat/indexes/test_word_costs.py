@@ -78,6 +78,14 @@ def test_the_rows_are_those_of_the_merged_replicas():
             for wanted in WORDS, WORDS[:3], WORDS[:2], WORDS[1:3], WORDS[:1]:
                 found = keys(session, f"SELECT k FROM ks.t WHERE body : '{' '.join(wanted)}'", ConsistencyLevel.ALL, page)
                 assert found == sorted(k for k, words in model.items() if set(wanted) <= set(words)), (wanted, page)
+        joined, apart = ' '.join(WORDS), "' AND body : '".join(WORDS)
+        costs = []
+        for words in joined, apart:
+            before = local_reads(cluster, 't')
+            found = keys(session, f"SELECT k FROM ks.t WHERE body : '{words}'", ConsistencyLevel.ALL)
+            assert found == sorted(k for k, words in model.items() if len(words) == len(WORDS))
+            costs.append(local_reads(cluster, 't') - before)
+        assert costs[1] < 1.2 * costs[0]
 
 
 @pytest.mark.rings

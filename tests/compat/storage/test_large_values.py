@@ -65,7 +65,8 @@ def listings(n):
         'SELECT DISTINCT folder FROM ks.files': [(1,)],
         'SELECT writetime(name), ttl(name) FROM ks.files LIMIT 2': [(7, None)] * 2,
         'SELECT writetime(body), maxwritetime(body) FROM ks.files': [(7, 7)] * n,
-        'SELECT writetime(body) FROM ks.files WHERE folder = 1 AND id = 3': [(7,)],
+        'SELECT writetime(body), ttl(body) FROM ks.files WHERE folder = 1 AND id = 3': [(7, None)],
+        'SELECT name FROM ks.files WHERE body IS NOT NULL ALLOW FILTERING': names,
     }
 
 
