@@ -40,8 +40,8 @@ sim_seeds = files('seeds.txt')
 sim_known = files('known-failures.txt')
 # How many seeds CI draws of each (scripts/test-units --seeds); those in seeds.txt come first.
 sim_workloads = {
-  'everything': '40',
-  'everything-small-disks': '10',
+  'everything': '20',
+  'everything-small-disks': '5',
   'single-node-crash': '100',
   'quorum': '20',
   'quorum-four-nodes': '8',

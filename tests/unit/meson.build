@@ -31,6 +31,10 @@ unit_programs += {'threads': {
   },
 }}
 
+# These run large loads, which take minutes under ASan. CI runs them only without it.
+costly = ['bursts', 'cql-costs', 'exports', 'overloads', 'storage-density', 'storage-overwrites', 'storage-shards',
+  'storage-stress']
+
 test_main = static_library('test_main', 'test_main.c', include_directories: inc)
 foreach program_name, program : unit_programs
   sources = []
@@ -42,7 +46,8 @@ foreach program_name, program : unit_programs
     link_whole: test_main, dependencies: [program['dependencies'], cmocka])
   foreach name, command : program['tests']
     long = name.endswith('-long')
-    test(name, built, args: command, env: program.get('env', {}), suite: long ? 'long' : program.get('suite', 'unit'),
+    suites = program.get('suite', ['unit']) + (name in costly ? ['costly'] : [])
+    test(name, built, args: command, env: program.get('env', {}), suite: long ? 'long' : suites,
       timeout: long ? 1800 : 300)
   endforeach
 endforeach
