@@ -64,7 +64,7 @@ typedef struct binding {
     exec *x;
     const keyspace *keyspace;
     read_command *cmd;
-    index_clause *last; /* NULL: there is none yet */
+    lookups *clauses; /* the first is that in the command */
     unsigned n;
     bool finds_nothing;
     unsigned most;      /* the limit on the lookups of one clause */
@@ -112,6 +112,42 @@ static unsigned co_fn estimate_cheapest(const binding *b, const lookups *all, un
     return position < n ? position : 0;
 }
 
+static bool is_search_for_words(const index_clause *q, const index_def *ix)
+{
+    return q->match == INDEX_EQUAL && !q->other && uuid_eq(q->id, ix->shared_id) &&
+           index_tokenizes(ix) && ix->analyzer->tokenizer != TOKENIZE_DELIMITER;
+}
+
+static bytes text_of_clause(const index_clause *q, const index_def *ix, arena *a)
+{
+    reader r = reader_of(q->value);
+    return type_key_decode(index_term_type(ix), &r, false, a);
+}
+
+/* Makes one search of two for words in the same column, if it can. */
+static bool join_searches(index_clause *to, const index_clause *q, const index_def *ix, arena *a)
+{
+    if (!is_search_for_words(to, ix) || !is_search_for_words(q, ix))
+        return false;
+    const bytes first = arena_join(a, text_of_clause(to, ix, a), BYTES_LIT("\n"));
+    const index_clause both =
+        index_clause_equal(ix, BYTES_NULL, arena_join(a, first, text_of_clause(q, ix, a)), a);
+    if (index_search_of(ix, &both, a).cut)
+        return false;
+    to->value = both.value;
+    return true;
+}
+
+/* Whether the lookups of u have become a part of one of the n earlier ones, which a row must meet
+ * too. A branch of an OR and several replicas read only one of them, but intersect its words. */
+static bool joins_earlier(const binding *b, const index_union *u, const lookups *all, unsigned n)
+{
+    for (unsigned i = 0; i < n && all[n].first && !u->n_branches; i++)
+        if (all[i].first && join_searches(all[i].first, all[n].first, u->by.index, b->x->rq.arena))
+            return true;
+    return false;
+}
+
 static int co_fn bind_lookups(const binding *b, const index_union *u, lookups *ret);
 
 static int co_fn bind_branch(const binding *b, const union_choices *choices, lookups *ret)
@@ -123,8 +159,10 @@ static int co_fn bind_branch(const binding *b, const union_choices *choices, loo
         const int r = bind_lookups(b, u, &usable[n]);
         if (r < 0)
             return r;
+        if (usable[n].n == TOO_MANY || joins_earlier(b, u, usable, n))
+            continue;
         *ret = usable[n].n < ret->n ? usable[n] : *ret;
-        n += usable[n].n != TOO_MANY;
+        n++;
     }
     if (n > 1 && ret->n && !b->saves_lookups)
         *ret = usable[estimate_cheapest(b, usable, n)];
@@ -157,33 +195,6 @@ static int co_fn bind_lookups(const binding *b, const index_union *u, lookups *r
 
 /* ---- the clauses of a read ---- */
 
-static bool is_search_for_words(const index_clause *q, const index_def *ix)
-{
-    return q->match == INDEX_EQUAL && !q->other && uuid_eq(q->id, ix->shared_id) &&
-           index_tokenizes(ix) && ix->analyzer->tokenizer != TOKENIZE_DELIMITER;
-}
-
-static bytes text_of_clause(const index_clause *q, const index_def *ix, arena *a)
-{
-    reader r = reader_of(q->value);
-    return type_key_decode(index_term_type(ix), &r, false, a);
-}
-
-/* Makes one search of two for words in the same column, if it can. Several replicas read only one
- * clause, but intersect all of its words. */
-static bool join_searches(index_clause *to, const index_clause *q, const index_def *ix, arena *a)
-{
-    if (!is_search_for_words(to, ix) || !is_search_for_words(q, ix))
-        return false;
-    const bytes first = arena_join(a, text_of_clause(to, ix, a), BYTES_LIT("\n"));
-    const index_clause both =
-        index_clause_equal(ix, BYTES_NULL, arena_join(a, first, text_of_clause(q, ix, a)), a);
-    if (index_search_of(ix, &both, a).cut)
-        return false;
-    to->value = both.value;
-    return true;
-}
-
 /* Adds a union of index lookups to the read command as a further index clause, unless it has too
  * many lookups. A replica cannot read rows and whole partitions together in descending order. */
 static int co_fn bind_union(binding *b, const index_union *u)
@@ -197,14 +208,16 @@ static int co_fn bind_union(binding *b, const index_union *u)
     if (r < 0 || all.n == TOO_MANY || (b->cmd->reversed && all.names_rows && all.names_partitions))
         return r;
     b->finds_nothing |= !all.first;
-    if (!all.first || (b->n && !u->n_branches &&
-                       join_searches(&b->cmd->index, all.first, u->by.index, b->x->rq.arena)))
+    b->clauses[b->n] = all;
+    if (!all.first || joins_earlier(b, u, b->clauses, b->n))
         return 0;
-    if (b->last)
-        b->last->next = all.first;
-    else
+    if (b->n) {
+        b->clauses[b->n - 1].first->next = all.first;
+    } else {
         b->cmd->index = *all.first;
-    b->last = b->n++ ? all.first : &b->cmd->index;
+        b->clauses[0].first = &b->cmd->index;
+    }
+    b->n++;
     return 0;
 }
 
@@ -265,7 +278,8 @@ static void warn_of_stems(const restrictions *w, exec *x)
 /* Sets the read command's index clauses from the restrictions. */
 int co_fn index_clauses_bind(const restrictions *w, exec *x, read_command *cmd, bool *ret_nothing)
 {
-    binding b = {x, w->table->in, cmd, .most = 1};
+    lookups clauses[INDEX_CLAUSES_MAX];
+    binding b = {x, w->table->in, cmd, clauses, .most = 1};
     int r = 0;
     if (w->indexed || w->n_compared)
         warn_of_stems(w, x);

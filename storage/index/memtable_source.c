@@ -51,7 +51,8 @@ static int find_covering(memtable_source *s, bytes prefix, bytes rest, uint8_t p
     return r;
 }
 
-/* 1 if the entry's row still matches in this memtable. Otherwise it removes the entry. */
+/* 1 if the entry's row still matches in this memtable, or may: a write between the lookups of the
+ * row and of its deletion shows neither state. Otherwise it removes the entry. */
 static int co_fn check_entry(memtable_source *s, const btree_entry *e)
 {
     lookup *x = s->x;
@@ -71,6 +72,8 @@ static int co_fn check_entry(memtable_source *s, const btree_entry *e)
         r = find_covering(s, prefix, rest, parts, &covering);
     if (r == 0 && value.p)
         r = lookup_matches(x, key, value, covering);
+    if (r == 0 && memtable_moment(s->m, prefix) != checked.moment)
+        r = 1;
     if (r == 0) {
         memtable_forget_term(s->m, &x->q.terms.index->base, e, checked);
         s->stale_key = key;

@@ -1,5 +1,6 @@
 """A read sees a write to a partition whole or not at all, however large the partition is."""
 import concurrent.futures
+import itertools
 import threading
 
 import pytest
@@ -60,3 +61,29 @@ def test_a_write_is_seen_whole(session, writers, rest, expected):
         rows = list(session.execute(query))
         assert [r.c for r in rows] == list(expected)
         assert len({r.v for r in rows if r.c in CHANGED}) == 1
+
+
+def test_an_index_finds_the_rows_that_a_batch_deletes_and_writes_again(make_node):
+    n, node, stop = 300, make_node(config='worker_threads: 4\n'), threading.Event()
+    replace = f"""BEGIN UNLOGGED BATCH DELETE FROM t USING TIMESTAMP ? WHERE p = 0 AND c >= 0;
+                  UPDATE t USING TIMESTAMP ? SET v = 1 WHERE p = 0 AND c IN {tuple(range(n))}; APPLY BATCH"""
+
+    def keep_replacing():
+        with connected(node, 'replaced') as s:
+            prepared = s.prepare(replace)
+            for i in itertools.takewhile(lambda _: not stop.is_set(), itertools.count(1)):
+                s.execute(prepared, (2 * i, 2 * i + 1))
+
+    with connected(node) as s, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        keyspace_of(s, 'replaced')
+        s.execute('CREATE TABLE t (p int, c int, v int, PRIMARY KEY (p, c))')
+        s.execute("CREATE INDEX ON t (v) USING 'sai'")
+        s.execute(s.prepare(replace), (0, 1))
+        count = s.prepare('SELECT count(*) FROM t WHERE p = 0 AND v = 1')
+        writer = pool.submit(keep_replacing)
+        try:
+            found = {future.result().one()[0] for _ in range(60) for future in [s.execute_async(count) for _ in range(32)]}
+        finally:
+            stop.set()
+        writer.result()
+    assert found == {n}

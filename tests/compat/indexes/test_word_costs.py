@@ -39,9 +39,10 @@ def test_only_the_rows_with_all_words_are_read(single):
         write_all(single, [f"INSERT INTO shared (k, body) VALUES ({k}, '{body}')" for k, body in bodies.items()])
         if part < 2:
             single.tool('flush')
-    before = local_reads(single, 'shared')
-    assert keys(single.session, "SELECT k FROM shared WHERE body : 'disk down server'") == [0, 385, 770, 1155]
-    assert local_reads(single, 'shared') - before == 4
+    for where in "body : 'disk down server'", "(body : 'disk' AND body : 'down' AND body : 'server') OR body : 'absent'":
+        before = local_reads(single, 'shared')
+        assert keys(single.session, f'SELECT k FROM shared WHERE {where}') == [0, 385, 770, 1155]
+        assert local_reads(single, 'shared') - before == 4
 
 
 @pytest.mark.parametrize('table, analyzer', [('english', 'english'), ('german', GERMAN)], ids=['english', 'german'])
