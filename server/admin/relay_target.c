@@ -16,7 +16,7 @@ enum { ADMIN_RELAY_AUTO, ADMIN_RELAY_ALWAYS, ADMIN_RELAY_NEVER };
 
 typedef struct job {
     list link;
-    const char *peer;
+    char *peer; /* not in the arena, which would be charged to the message that starts the job */
     uint64_t ticket;
     admin_request q;
     bool collects;     /* the request is one of monitor_endpoint */
@@ -202,6 +202,7 @@ static void co_fn job_main(void *arg)
         env_post(a->home, a->stop, a->stop_arg);
     request_done(q);
     list_remove(&j->link);
+    free(j->peer);
     free(j);
     a->relay->n_jobs--;
     co_signal(a->home, &a->relay->job_ended);
@@ -245,7 +246,7 @@ int relay_start_job(relay *r, const char *peer, uint64_t ticket, bool caller_lef
     j = xzalloc(sizeof *j);
     request_init(&j->q, a);
     j->q.awaited_until_us = awaited_until_us;
-    j->peer = arena_strdup(&j->q.arena, peer);
+    j->peer = xstrdup(peer);
     j->ticket = ticket;
     list_push(&r->jobs, &j->link);
     r->n_jobs++;
